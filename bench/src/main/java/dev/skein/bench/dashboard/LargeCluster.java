@@ -3,7 +3,6 @@ package dev.skein.bench.dashboard;
 import dev.skein.bench.assign.SimulatedFleet;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
@@ -45,11 +44,10 @@ final class LargeCluster implements AutoCloseable {
     manager = cluster.leader();
     client = manager.client();
     var findings =
-        new TypedClient(client)
-            .get("/skein/v1/doctor", Diagnosis.getDefaultInstance()).getFindingsList().stream()
-                .filter(each -> each.getNode().equals(manager.name()))
-                .map(each -> each.toBuilder().clearNode().build())
-                .toList();
+        client.get("/skein/v1/doctor", Diagnosis.getDefaultInstance()).getFindingsList().stream()
+            .filter(each -> each.getNode().equals(manager.name()))
+            .map(each -> each.toBuilder().clearNode().build())
+            .toList();
     var swarm = client.object("/swarm");
     Json.set(swarm, "Spec.Dispatcher.HeartbeatPeriod", HEARTBEAT.toNanos());
     client.post("/swarm/update?version=" + Json.text(swarm, "Version.Index"), swarm.get("Spec"));

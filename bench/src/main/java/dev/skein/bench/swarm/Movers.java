@@ -130,8 +130,7 @@ final class Movers {
   void tidy() throws IOException {
     run(List.of(), "rm -rf " + directory.resolve("plain"));
     try (var client = manager.client()) {
-      var list =
-          new TypedClient(client).get("/skein/v1/volumes", ClusterVolumeList.getDefaultInstance());
+      var list = client.get("/skein/v1/volumes", ClusterVolumeList.getDefaultInstance());
       for (var old : list.getVolumesList()) {
         if (old.hasRetired()) {
           client.delete(
@@ -146,13 +145,12 @@ final class Movers {
   /// Moves a volume to the other node, and returns the seconds until the job was done.
   double move(String volume) throws IOException {
     try (var client = manager.client()) {
-      var api = new TypedClient(client);
       var none = VolumeJobList.getDefaultInstance();
       var request = MoveVolumeRequest.newBuilder().setTo(target.name()).build();
       var start = System.nanoTime();
       var job =
-          api.post("/skein/v1/volumes/" + volume + "/move", request, none).getJobs(0).getJob();
-      var _ = awaitJob(api, job, _ -> {});
+          client.post("/skein/v1/volumes/" + volume + "/move", request, none).getJobs(0).getJob();
+      var _ = awaitJob(client, job, _ -> {});
       turn();
       return (System.nanoTime() - start) / 1e9;
     }

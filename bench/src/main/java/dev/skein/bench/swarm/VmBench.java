@@ -6,7 +6,6 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
@@ -172,12 +171,11 @@ public final class VmBench {
 
   /// Migrates to the other worker.
   private GuestClient.Pause migrate() throws IOException {
-    var typed = new TypedClient(api);
     var none = VolumeJobList.getDefaultInstance();
     var request = MigrateTaskRequest.getDefaultInstance();
     var unswitched = new AtomicLong(System.nanoTime());
-    var job = typed.post("/skein/v1/tasks/vm/migrate", request, none).getJobs(0).getJob();
-    var done = Movers.awaitJob(typed, job, unswitched::set);
+    var job = api.post("/skein/v1/tasks/vm/migrate", request, none).getJobs(0).getJob();
+    var done = Movers.awaitJob(api, job, unswitched::set);
     return new GuestClient.Pause(Times.duration(done.getPause()).toNanos() / 1e6, unswitched.get());
   }
 

@@ -16,7 +16,6 @@ import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.MoveVolumeRequest;
@@ -223,7 +222,7 @@ final class InterruptedMove {
   private List<String> listed() throws IOException {
     var route = "/skein/v1/volumes?name=" + ledger.name();
     return lab
-        .ask(client -> new TypedClient(client).get(route, ClusterVolumeList.getDefaultInstance()))
+        .ask(client -> client.get(route, ClusterVolumeList.getDefaultInstance()))
         .getVolumesList()
         .stream()
         .filter(volume -> !volume.hasRetired())

@@ -1,7 +1,6 @@
 package dev.skein.chaos.lab;
 
 import com.google.protobuf.Message;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobList;
@@ -21,7 +20,7 @@ public record LabJob(Lab lab, String id) {
   /// Posts the request that begins a job.
   public static LabJob begin(Lab lab, String route, Message request) throws IOException {
     var none = VolumeJobList.getDefaultInstance();
-    var begun = lab.ask(client -> new TypedClient(client).post(route, request, none));
+    var begun = lab.ask(client -> client.post(route, request, none));
     return new LabJob(lab, begun.getJobs(0).getJob().getId());
   }
 
@@ -38,8 +37,7 @@ public record LabJob(Lab lab, String id) {
   /// The job with its progress.
   public VolumeJobStatus status() throws IOException {
     var route = "/skein/v1/volume-jobs/" + id;
-    return lab.ask(client -> new TypedClient(client).get(route, VolumeJobList.getDefaultInstance()))
-        .getJobs(0);
+    return lab.ask(client -> client.get(route, VolumeJobList.getDefaultInstance())).getJobs(0);
   }
 
   /// Waits until the job passes a test, and returns it.

@@ -6,6 +6,8 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
+import com.google.protobuf.Message;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.format.Json;
 import java.io.BufferedReader;
 import java.io.Closeable;
@@ -30,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// Not thread-safe. Every call throws [ApiException] if the daemon refuses, [UnreachableException]
 /// if no daemon answers, and [UnknownOutcomeException] if a change may have been made without an
 /// answer.
-public final class EngineClient implements Closeable {
+public final class EngineClient implements Closeable, TypedClient {
   /// Maximum time for an answer other than a stream, in seconds. The daemon's own deadlines are
   /// shorter; this one catches a stopped or hanging daemon.
   public static final int ANSWER_TIMEOUT_SECONDS = 60;
@@ -45,7 +47,7 @@ public final class EngineClient implements Closeable {
   /// The HTTP status if the managers' answer to a change was lost: it may have been made.
   private static final int IN_DOUBT = 504;
 
-  static final String JSON = "application/json";
+  private static final String JSON = "application/json";
 
   private final Connector connector;
   private final AtomicLong linesRead = new AtomicLong();
@@ -72,11 +74,6 @@ public final class EngineClient implements Closeable {
   public EngineClient with(@Nullable Login given) {
     connector.use(given);
     return this;
-  }
-
-  /// Returns this client for calls with protobuf messages.
-  public TypedClient typed() {
-    return new TypedClient(this);
   }
 
   /// The daemon's address.
@@ -135,7 +132,7 @@ public final class EngineClient implements Closeable {
     return list;
   }
 
-  /// Reads a list one element at a time, without holding all of it in memory.
+  @Override
   public void each(String target, Json.Each<JsonElement> reader) throws IOException {
     boolean isList =
         exchange(
@@ -150,10 +147,19 @@ public final class EngineClient implements Closeable {
     }
   }
 
-  /// Sends a POST.
-  ///
-  /// @param body the request's JSON; null for none
-  /// @return the answer; JSON null if it is empty
+  @Override
+  @SuppressWarnings("unchecked") // A message's parser makes that message.
+  public <M extends Message> M get(String target, M prototype) throws IOException {
+    Reading<M> reading =
+        response ->
+            response.contentType().equals(ProtoJson.BINARY)
+                ? (M) prototype.getParserForType().parseFrom(readBytes(response))
+                : TypedClient.read(Json.parse(readText(response)), prototype);
+    return exchange(
+        "GET", target, null, request("GET", target, null, ProtoJson.BINARY + ", " + JSON), reading);
+  }
+
+  @Override
   public JsonElement post(String target, @Nullable JsonElement body) throws IOException {
     return call("POST", target, body);
   }
@@ -328,21 +334,14 @@ public final class EngineClient implements Closeable {
 
   /// Reads an answer's whole body.
   @FunctionalInterface
-  interface Reading<T> {
+  private interface Reading<T> {
     T read(HttpConnection.Response response) throws IOException, Json.SyntaxException;
   }
 
   private <T> T exchange(
       String method, String target, @Nullable JsonElement body, Reading<T> reading)
       throws IOException {
-    return exchange(method, target, body, JSON, reading);
-  }
-
-  /// @param accept the media types that `reading` understands
-  <T> T exchange(
-      String method, String target, @Nullable JsonElement body, String accept, Reading<T> reading)
-      throws IOException {
-    return exchange(method, target, body, request(method, target, body, accept), reading);
+    return exchange(method, target, body, request(method, target, body, JSON), reading);
   }
 
   /// Sends a request and reads the head of its answer.
@@ -351,6 +350,7 @@ public final class EngineClient implements Closeable {
     HttpConnection.Response send(HttpConnection connection) throws IOException;
   }
 
+  /// @param accept the media types that the caller understands
   private Request request(String method, String target, @Nullable JsonElement body, String accept) {
     byte[] json = body == null ? null : Json.write(body).getBytes(StandardCharsets.UTF_8);
     return current -> current.exchange(method, target, accept, registryAuth, json);
@@ -448,11 +448,11 @@ public final class EngineClient implements Closeable {
         response.status(), message.isEmpty() ? "HTTP status " + response.status() : message);
   }
 
-  static String readText(HttpConnection.Response response) throws IOException {
+  private static String readText(HttpConnection.Response response) throws IOException {
     return new String(readBytes(response), StandardCharsets.UTF_8);
   }
 
-  static byte[] readBytes(HttpConnection.Response response) throws IOException {
+  private static byte[] readBytes(HttpConnection.Response response) throws IOException {
     byte[] bytes = response.body().readNBytes(ANSWER_BYTES_MAX);
     if (bytes.length == ANSWER_BYTES_MAX) {
       throw new IOException("the answer is larger than " + ANSWER_BYTES_MAX + " bytes");

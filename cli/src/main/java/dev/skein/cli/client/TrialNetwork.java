@@ -16,9 +16,7 @@ public record TrialNetwork(String name) {
 
   /// The checks of the asked node.
   public static List<Finding> findings(EngineClient node) throws IOException {
-    return node.typed()
-        .get("/skein/v1/network-doctor", Diagnosis.getDefaultInstance())
-        .getFindingsList();
+    return node.get("/skein/v1/network-doctor", Diagnosis.getDefaultInstance()).getFindingsList();
   }
 
   /// Creates the network with these driver options, and the service.

@@ -11,44 +11,42 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Calls the API with protobuf messages. Calls fail as those of [EngineClient] do.
+/// The calls of an [EngineClient] that take and return protobuf messages.
 ///
 /// [#get] asks for protobuf's own format, which is quick to read. All else travels as JSON, as do
 /// the answers of older daemons and those that the daemon adds fields to. JSON needs protobuf's
 /// descriptors, which are not in the start-up cache: the first use takes about 0.4 s.
 ///
 /// Each `prototype` is the default instance of the answer's type.
-public record TypedClient(EngineClient untyped) {
-  /// Fetches a message.
-  @SuppressWarnings("unchecked") // A message's parser makes that message.
-  public <M extends Message> M get(String target, M prototype) throws IOException {
-    return untyped.exchange(
-        "GET",
-        target,
-        null,
-        ProtoJson.BINARY + ", " + EngineClient.JSON,
-        response ->
-            response.contentType().equals(ProtoJson.BINARY)
-                ? (M) prototype.getParserForType().parseFrom(EngineClient.readBytes(response))
-                : read(Json.parse(EngineClient.readText(response)), prototype));
-  }
+public sealed interface TypedClient permits EngineClient {
+  /// Reads a list one element at a time, without holding all of it in memory.
+  void each(String target, Json.Each<JsonElement> reader) throws IOException;
+
+  /// Sends a POST.
+  ///
+  /// @param body the request's JSON; null for none
+  /// @return the answer; JSON null if it is empty
+  JsonElement post(String target, @Nullable JsonElement body) throws IOException;
 
   /// Fetches a message.
-  public <M extends Message> M get(Query target, M prototype) throws IOException {
+  <M extends Message> M get(String target, M prototype) throws IOException;
+
+  /// Fetches a message.
+  default <M extends Message> M get(Query target, M prototype) throws IOException {
     return get(target.toString(), prototype);
   }
 
   /// Fetches a whole list.
-  public <M extends Message> List<M> list(String target, M prototype) throws IOException {
+  default <M extends Message> List<M> list(String target, M prototype) throws IOException {
     List<M> all = new ArrayList<>();
     each(target, prototype, all::add);
     return all;
   }
 
   /// Reads a list one message at a time, without holding all of it in memory.
-  public <M extends Message> void each(String target, M prototype, Json.Each<M> reader)
+  default <M extends Message> void each(String target, M prototype, Json.Each<M> reader)
       throws IOException {
-    untyped.each(target, element -> reader.accept(read(element, prototype)));
+    each(target, element -> reader.accept(read(element, prototype)));
   }
 
   /// Sends a POST. It refuses a request that holds a part of an answer with a field or a value that
@@ -56,26 +54,25 @@ public record TypedClient(EngineClient untyped) {
   ///
   /// @param request null for none
   /// @return the answer; `prototype` if it is empty
-  public <M extends Message> M post(String target, @Nullable Message request, M prototype)
+  default <M extends Message> M post(String target, @Nullable Message request, M prototype)
       throws IOException {
     if (request != null && Features.beyond(Features.PROGRAM, request) != null) {
       throw new IOException(
           "Nothing was changed: the object has settings that this client does not know. Use a"
               + " client that is as new as the daemon.");
     }
-    JsonElement answer = untyped.post(target, request == null ? null : ProtoJson.toJson(request));
+    JsonElement answer = post(target, request == null ? null : ProtoJson.toJson(request));
     return answer.isJsonNull() ? prototype : read(answer, prototype);
   }
 
   /// Sends a POST, as the other form does.
-  public <M extends Message> M post(Query target, @Nullable Message request, M prototype)
+  default <M extends Message> M post(Query target, @Nullable Message request, M prototype)
       throws IOException {
     return post(target.toString(), request, prototype);
   }
 
   /// Reads a message from a daemon's JSON.
-  public static <M extends Message> M read(JsonElement json, M prototype)
-      throws UnreachableException {
+  static <M extends Message> M read(JsonElement json, M prototype) throws UnreachableException {
     String unexpected = "The answer is not what a Skein daemon sends: ";
     if (!(json instanceof JsonObject object)) {
       throw new UnreachableException(unexpected + "expected an object", null);

@@ -1,7 +1,6 @@
 package dev.skein.cli.dev;
 
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -122,15 +121,14 @@ final class ClusterWatch {
   private static Duration list(Timeline timeline, DevNode node) throws IOException {
     if (timeline.leads(node.name())) {
       try (var client = node.client()) {
-        var leader = new TypedClient(client);
         var nodes = new ArrayList<Node>();
         var services = new ArrayList<Service>();
         var tasks = new ArrayList<Task>();
         // The tasks first, or a service that shrinks meanwhile would seem to have lost replicas.
         var wanted = Query.of("/tasks").filter("desired-state", "running");
-        leader.each(wanted, Task.getDefaultInstance(), tasks::add);
-        leader.each("/services", Service.getDefaultInstance(), services::add);
-        leader.each("/nodes", Node.getDefaultInstance(), nodes::add);
+        client.each(wanted, Task.getDefaultInstance(), tasks::add);
+        client.each("/services", Service.getDefaultInstance(), services::add);
+        client.each("/nodes", Node.getDefaultInstance(), nodes::add);
         timeline.listed(nodes, services, tasks);
       }
     }

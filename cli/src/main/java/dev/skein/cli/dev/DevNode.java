@@ -2,7 +2,6 @@ package dev.skein.cli.dev;
 
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Awaiting;
@@ -74,7 +73,7 @@ public record DevNode(String name, String address, Path directory) {
   @Nullable LabPulse pulse() {
     try (var client =
         new EngineClient(new Endpoint.Unix(socket().toString()), null, PULSE_SECONDS)) {
-      return new TypedClient(client).get("/skein/v1/lab/pulse", LabPulse.getDefaultInstance());
+      return client.get("/skein/v1/lab/pulse", LabPulse.getDefaultInstance());
     } catch (IOException e) {
       return null;
     }

@@ -147,22 +147,21 @@ final class PublishedPorts {
         if (!swarm.getSpec().getApi().getRoute().isEmpty()) {
           forRoutes.forEach(port -> found.add(new Published(Routes.API_SERVICE, port)));
         }
-        new TypedClient(client)
-            .each(
-                "/services",
-                Service.getDefaultInstance(),
-                service -> {
-                  var name = service.getSpec().getName();
-                  if (isIsolated()) {
-                    service
-                        .getEndpoint()
-                        .getPortsList()
-                        .forEach(port -> found.add(new Published(name, port)));
-                  }
-                  if (service.getSpec().getRoutesCount() > 0) {
-                    forRoutes.forEach(port -> found.add(new Published(name, port)));
-                  }
-                });
+        client.each(
+            "/services",
+            Service.getDefaultInstance(),
+            service -> {
+              var name = service.getSpec().getName();
+              if (isIsolated()) {
+                service
+                    .getEndpoint()
+                    .getPortsList()
+                    .forEach(port -> found.add(new Published(name, port)));
+              }
+              if (service.getSpec().getRoutesCount() > 0) {
+                forRoutes.forEach(port -> found.add(new Published(name, port)));
+              }
+            });
         published = found;
         answering = node;
         return;

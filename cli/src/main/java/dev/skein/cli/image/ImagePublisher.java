@@ -108,7 +108,7 @@ public final class ImagePublisher {
   /// Nodes that are down count too, or the loss of one could replace all tasks.
   private List<String> platformsOfNodes() throws IOException {
     if (nodePlatforms.isEmpty()) {
-      for (var node : client.typed().list("/nodes", Node.getDefaultInstance())) {
+      for (var node : client.list("/nodes", Node.getDefaultInstance())) {
         var platform = node.getDescription().getPlatform();
         var architecture = platform.getArchitecture();
         if (!architecture.isEmpty()) {

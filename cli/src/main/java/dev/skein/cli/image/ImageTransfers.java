@@ -147,7 +147,7 @@ public final class ImageTransfers {
   }
 
   private String daemonsPlatform() throws IOException {
-    var version = client.typed().get("/version", VersionInfo.getDefaultInstance());
+    var version = client.get("/version", VersionInfo.getDefaultInstance());
     return version.getOs() + "/" + version.getArch();
   }
 

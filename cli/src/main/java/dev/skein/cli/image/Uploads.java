@@ -2,7 +2,6 @@ package dev.skein.cli.image;
 
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.host.oci.ArchiveWriter;
 import dev.skein.host.oci.Blob;
@@ -44,12 +43,12 @@ final class Uploads {
     usedAt = nanoTime.getAsLong();
   }
 
-  private TypedClient connected() throws IOException {
+  private EngineClient connected() throws IOException {
     if (nanoTime.getAsLong() - usedAt > IDLE_NANOS) {
       client.close();
     }
     usedAt = nanoTime.getAsLong();
-    return client.typed();
+    return client;
   }
 
   /// The cluster's images, as of the first call after the last commit.
@@ -144,10 +143,7 @@ final class Uploads {
     var seconds = COMMIT_SECONDS + (int) (meter.total >> 23);
     EngineClient.Content archive =
         out -> ArchiveWriter.write(List.of(image), "", meter.counting(out));
-    var _ =
-        connected()
-            .untyped()
-            .patiently(seconds, () -> client.transmit("POST", "/images/load", archive));
+    var _ = connected().patiently(seconds, () -> client.transmit("POST", "/images/load", archive));
   }
 
   private Meter begin(String name, List<Blob> blobs) throws IOException {

@@ -1,7 +1,7 @@
 package dev.skein.cli.progress;
 
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -23,7 +23,7 @@ final class OlderDaemon {
   /// @param justChanged whether the managers may not have begun the update yet, which replaces even
   ///     tasks that have ended for good
   static ServiceConvergence convergence(
-      TypedClient client, ConvergenceRequest request, boolean justChanged) throws IOException {
+      EngineClient client, ConvergenceRequest request, boolean justChanged) throws IOException {
     String id = request.getRef();
     Service.Builder service =
         client.get(Query.of("/services", id), Service.getDefaultInstance()).toBuilder();

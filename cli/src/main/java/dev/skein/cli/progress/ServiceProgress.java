@@ -147,10 +147,9 @@ public final class ServiceProgress {
     // An older daemon lacks the route, and an older leader the call.
     var answer =
         ApiException.unless(
-            Set.of(404, 501),
-            () -> client.typed().get(query, ServiceConvergence.getDefaultInstance()));
+            Set.of(404, 501), () -> client.get(query, ServiceConvergence.getDefaultInstance()));
     return answer.isPresent()
         ? answer.get()
-        : OlderDaemon.convergence(client.typed(), request, justChanged);
+        : OlderDaemon.convergence(client, request, justChanged);
   }
 }

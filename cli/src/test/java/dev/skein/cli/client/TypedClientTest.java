@@ -24,7 +24,7 @@ class TypedClientTest {
 
   private final AtomicReference<String> answer = new AtomicReference<>("");
   private CannedDaemon daemon;
-  private TypedClient client;
+  private EngineClient client;
 
   @BeforeEach
   void start(@TempDir Path directory) throws IOException {
@@ -36,12 +36,12 @@ class TypedClientTest {
                 request.target().equals("/binary")
                     ? Answer.stream(ProtoJson.BINARY, BINARY.toByteArray())
                     : Answer.json(200, answer.getAndSet("").replace('\'', '"')));
-    client = new TypedClient(new EngineClient(Endpoint.unix(socket), null));
+    client = new EngineClient(Endpoint.unix(socket), null);
   }
 
   @AfterEach
   void stop() throws IOException {
-    client.untyped().close();
+    client.close();
     daemon.close();
   }
 

@@ -9,7 +9,6 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Json;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.DeploymentState;
@@ -151,7 +150,7 @@ final class ProjectStoryTest {
 
   private static StackStatus status(int revision) throws IOException {
     var path = "/skein/v1/stacks/guestbook/status?revision=" + revision;
-    return lab.ask(client -> new TypedClient(client).get(path, StackStatus.getDefaultInstance()));
+    return lab.ask(client -> client.get(path, StackStatus.getDefaultInstance()));
   }
 
   private static void awaitPages(String... parts) throws Exception {
@@ -433,8 +432,7 @@ final class ProjectStoryTest {
     var images =
         lab.ask(
             client ->
-                new TypedClient(client)
-                    .get("/skein/v1/images?name=album:1", StoredImageList.getDefaultInstance()));
+                client.get("/skein/v1/images?name=album:1", StoredImageList.getDefaultInstance()));
     return images.getImages(0).getHoldersList().stream().map(lab::node).toList();
   }
 

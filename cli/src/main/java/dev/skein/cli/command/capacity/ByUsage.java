@@ -99,14 +99,14 @@ public final class ByUsage {
       return plan.getProblemsCount() == 0 ? ExitCode.SUCCESS : ExitCode.FAILURE;
     }
     PrintStream progress = format.equals("table") ? context.out() : context.err();
-    return new Emptying(context, client.typed(), plan, progress).follow();
+    return new Emptying(context, client, plan, progress).follow();
   }
 
   /// Says which nodes a consolidation that was stopped leaves paused.
   public static void sayWhatStaysPaused(CommandContext context, EngineClient client)
       throws IOException {
-    var emptied = Emptying.rearrangement(client.typed()).getEmptiedNodeIdsList();
-    for (var node : client.typed().list("/nodes", Node.getDefaultInstance())) {
+    var emptied = Emptying.rearrangement(client).getEmptiedNodeIdsList();
+    for (var node : client.list("/nodes", Node.getDefaultInstance())) {
       if (emptied.contains(node.getId()) && Emptying.isPaused(node)) {
         context.println(Emptying.staysPaused(node.getDescription().getHostname()));
       }

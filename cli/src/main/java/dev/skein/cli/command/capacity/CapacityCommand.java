@@ -2,7 +2,6 @@ package dev.skein.cli.command.capacity;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
@@ -78,7 +77,7 @@ public final class CapacityCommand {
       context.out().println(Json.write(client.object(query.toString())));
       return ExitCode.SUCCESS;
     }
-    var report = client.typed().get(query, CapacityReport.getDefaultInstance());
+    var report = client.get(query, CapacityReport.getDefaultInstance());
     var services = report.getServicesList();
     var nodes = report.getNodesList();
     PrintStream out = context.out();
@@ -122,7 +121,7 @@ public final class CapacityCommand {
     for (var row : changes) {
       context.println(row.getName() + ": reserving " + Cells.resources(row.getRecommended()));
       context.out().flush();
-      client.change(() -> reserve(client.typed(), row)).getWarningsList().forEach(context::warn);
+      client.change(() -> reserve(client, row)).getWarningsList().forEach(context::warn);
       int result = ServiceProgress.follow(context, client, row.getId(), true);
       if (result != ExitCode.SUCCESS || context.interrupts().await(0)) {
         context.printError("The services after " + row.getName() + " were not changed.");
@@ -133,7 +132,7 @@ public final class CapacityCommand {
     return code;
   }
 
-  private static UpdateWarnings reserve(TypedClient client, ServiceCapacity row)
+  private static UpdateWarnings reserve(EngineClient client, ServiceCapacity row)
       throws IOException {
     var service = client.get(Query.of("/services", row.getId()), Service.getDefaultInstance());
     var spec = service.getSpec().toBuilder();

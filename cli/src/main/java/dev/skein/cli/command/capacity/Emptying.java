@@ -1,7 +1,7 @@
 package dev.skein.cli.command.capacity;
 
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -36,7 +36,7 @@ final class Emptying {
   private static final int PATIENCE = 30;
 
   private final CommandContext context;
-  private final TypedClient client;
+  private final EngineClient client;
   private final Consolidation plan;
   private final PrintStream out;
 
@@ -46,14 +46,14 @@ final class Emptying {
   /// The ids of the nodes that run tasks of global services.
   private final Set<String> withGlobalTasks = new HashSet<>();
 
-  Emptying(CommandContext context, TypedClient client, Consolidation plan, PrintStream out) {
+  Emptying(CommandContext context, EngineClient client, Consolidation plan, PrintStream out) {
     this.context = context;
     this.client = client;
     this.plan = plan;
     this.out = out;
   }
 
-  static Rearrangement rearrangement(TypedClient client) throws IOException {
+  static Rearrangement rearrangement(EngineClient client) throws IOException {
     return client.get("/swarm", Cluster.getDefaultInstance()).getRearrangement();
   }
 

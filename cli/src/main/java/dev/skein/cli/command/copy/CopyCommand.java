@@ -98,8 +98,7 @@ public final class CopyCommand {
     if (client.endpoint() instanceof Endpoint.Tcp) {
       NativeCrypto.use();
     }
-    var copy =
-        client.typed().post("/skein/v1/copies", request.build(), CreatedCopy.getDefaultInstance());
+    var copy = client.post("/skein/v1/copies", request.build(), CreatedCopy.getDefaultInstance());
     var transfer = new CopyTransfer(context, client, copy);
     try (var root = PinnedFile.open(Path.of("/"))) {
       var tree = new ConfinedTree(root);

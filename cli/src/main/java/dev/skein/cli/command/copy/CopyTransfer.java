@@ -100,8 +100,7 @@ final class CopyTransfer {
       show("\n");
     }
     if (failure.get().isEmpty()) {
-      var end =
-          client.typed().get("/exec/" + copy.getId() + "/json", ExecInfo.getDefaultInstance());
+      var end = client.get("/exec/" + copy.getId() + "/json", ExecInfo.getDefaultInstance());
       fail(end.hasExitCode() && end.getExitCode() == 0 ? "" : "the connection broke");
     }
     if (!failure.get().isEmpty()) {

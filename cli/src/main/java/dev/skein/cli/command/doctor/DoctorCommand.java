@@ -83,7 +83,7 @@ public final class DoctorCommand {
   /// The daemon's findings.
   static List<Finding> ask(EngineClient client) throws IOException {
     return ApiException.unlessMissing(
-            () -> client.typed().get("/skein/v1/doctor", Diagnosis.getDefaultInstance()))
+            () -> client.get("/skein/v1/doctor", Diagnosis.getDefaultInstance()))
         .orElseThrow(
             () ->
                 new FailureException(

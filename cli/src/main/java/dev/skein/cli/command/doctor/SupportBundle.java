@@ -118,7 +118,7 @@ public final class SupportBundle {
   private void fetch() throws IOException {
     try (EngineClient client = context.client(SECONDS_MAX)) {
       AbsentDaemon.ruleOut(context);
-      client.typed().each("/skein/v1/support-bundle", BundleFile.getDefaultInstance(), this::add);
+      client.each("/skein/v1/support-bundle", BundleFile.getDefaultInstance(), this::add);
     } catch (UnreachableException | ApiException e) {
       missing.add("the daemon's answer: " + e.getMessage());
       AbsentDaemon daemon = new AbsentDaemon(context);

@@ -38,8 +38,7 @@ final class ClusterImageListing {
                 "PUSHED",
                 row -> Human.ago(row.image().getCreatedAt(), context.now()));
     StoredImageList all =
-        ofNewDaemon(
-            () -> client.typed().get("/skein/v1/images", StoredImageList.getDefaultInstance()));
+        ofNewDaemon(() -> client.get("/skein/v1/images", StoredImageList.getDefaultInstance()));
     for (StoredImage image : all.getImagesList()) {
       for (String name : image.getTagsCount() == 0 ? List.of("<none>") : image.getTagsList()) {
         if (arguments.positional().stream().allMatch(asked -> matches(name, asked))) {

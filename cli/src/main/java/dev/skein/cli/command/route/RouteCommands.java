@@ -74,6 +74,6 @@ public final class RouteCommands {
       throws IOException {
     return FailureException.ifUnknownRoute(
         "This daemon is too old for `skein route`: upgrade the cluster.",
-        () -> client.typed().get(target, prototype));
+        () -> client.get(target, prototype));
   }
 }

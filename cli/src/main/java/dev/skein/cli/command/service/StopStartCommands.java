@@ -95,10 +95,7 @@ public final class StopStartCommands {
         Poller.armed(
                 context,
                 PAUSE_NANOS,
-                () ->
-                    client
-                        .typed()
-                        .post(target, request.build(), StopStartResponse.getDefaultInstance()))
+                () -> client.post(target, request.build(), StopStartResponse.getDefaultInstance()))
             .within(timeout);
     while (poller.next()) {
       request.clearRerun();

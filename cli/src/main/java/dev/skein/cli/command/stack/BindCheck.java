@@ -230,7 +230,7 @@ final class BindCheck {
   private BindReport ask(BindQuery.Builder query) throws IOException {
     try {
       var target = Stacks.query(stack, "binds").toString();
-      return client.typed().post(target, query.build(), BindReport.getDefaultInstance());
+      return client.post(target, query.build(), BindReport.getDefaultInstance());
     } catch (ApiException e) {
       if (e.status() == 501 || e.isUnknownRoute()) {
         return BindReport.newBuilder().setOutdated("the cluster runs an older version").build();

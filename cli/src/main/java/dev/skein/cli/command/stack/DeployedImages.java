@@ -158,8 +158,7 @@ final class DeployedImages {
     }
     var rule = when.equals("policy") ? kept : new KeptImages(running, Map.of(), context.now());
     var stored =
-        Stacks.call(
-            () -> client.typed().get("/skein/v1/images", StoredImageList.getDefaultInstance()));
+        Stacks.call(() -> client.get("/skein/v1/images", StoredImageList.getDefaultInstance()));
     var pushed =
         stored.getImagesList().stream()
             .flatMap(each -> each.getTagsList().stream())
@@ -206,8 +205,7 @@ final class DeployedImages {
       if (login != null) {
         own.useRegistryAuth(login);
       }
-      var found =
-          own.typed().get("/distribution/" + name + "/json", Distribution.getDefaultInstance());
+      var found = own.get("/distribution/" + name + "/json", Distribution.getDefaultInstance());
       var image = StoredImage.newBuilder().setDigest(found.getManifest().getDigest());
       for (var platform : found.getPlatformsList()) {
         image

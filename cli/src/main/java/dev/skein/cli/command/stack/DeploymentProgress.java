@@ -134,9 +134,7 @@ final class DeploymentProgress {
     var said = new HashMap<String, Said>();
     var poller =
         Poller.armed(
-            context,
-            WAIT_NANOS,
-            () -> client.typed().get(target, StackStatus.getDefaultInstance()));
+            context, WAIT_NANOS, () -> client.get(target, StackStatus.getDefaultInstance()));
     poller.toleratingSilence(SILENCE_NANOS_MAX, this::reconnect);
     try {
       while (poller.next()) {

@@ -153,7 +153,7 @@ final class StackDeploy {
 
   private static void printUrls(CommandContext context, String stack) {
     try (var client = context.client()) {
-      var routes = client.typed().get("/skein/v1/routes", RouteList.getDefaultInstance());
+      var routes = client.get("/skein/v1/routes", RouteList.getDefaultInstance());
       for (var service : Stacks.services(client, stack)) {
         for (var route : routes.getRoutesList()) {
           if (route.getServiceId().equals(service.getId())) {
@@ -235,11 +235,10 @@ final class StackDeploy {
   private static DeployStackResponse send(EngineClient client, DeployStackRequest.Builder request)
       throws IOException {
     var target = Stacks.query(request.getName(), "deploy").toString();
-    var typed = client.typed();
     for (var attempt = 1; ; attempt++) {
       try {
         return Stacks.call(
-            () -> typed.post(target, request.build(), DeployStackResponse.getDefaultInstance()));
+            () -> client.post(target, request.build(), DeployStackResponse.getDefaultInstance()));
       } catch (UnknownOutcomeException e) {
         if (attempt == ATTEMPTS) {
           throw e;

@@ -70,10 +70,7 @@ final class StackExport {
     var status =
         ApiException.unless(
             Set.of(400, 404, 501),
-            () ->
-                client
-                    .typed()
-                    .get(Stacks.query(stack, "status"), StackStatus.getDefaultInstance()));
+            () -> client.get(Stacks.query(stack, "status"), StackStatus.getDefaultInstance()));
     return status.map(StackStatus::getOrderList).orElse(List.of());
   }
 }

@@ -30,7 +30,7 @@ final class StackListings {
 
   private static int listStacks(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var list = Stacks.call(() -> client.typed().get(Stacks.PATH, StackList.getDefaultInstance()));
+    var list = Stacks.call(() -> client.get(Stacks.PATH, StackList.getDefaultInstance()));
     var listing =
         new Listing<StackSummary>("Name")
             .column("Name", StackSummary::getName)

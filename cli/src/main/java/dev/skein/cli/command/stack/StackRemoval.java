@@ -59,12 +59,10 @@ final class StackRemoval {
 
   private static boolean hasLiveTasks(EngineClient client, String stack) throws IOException {
     var states = new HashSet<TaskState>();
-    client
-        .typed()
-        .each(
-            Query.of("/tasks").filter("label", Stacks.label(stack)),
-            Task.getDefaultInstance(),
-            task -> states.add(task.getStatus().getState()));
+    client.each(
+        Query.of("/tasks").filter("label", Stacks.label(stack)),
+        Task.getDefaultInstance(),
+        task -> states.add(task.getStatus().getState()));
     return !states.stream().allMatch(TaskStates::isTerminal);
   }
 }

@@ -31,7 +31,7 @@ final class StackRevisions {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var target = Stacks.query(Stacks.name(context, arguments), "history").toString();
-    var history = Stacks.call(() -> client.typed().get(target, StackHistory.getDefaultInstance()));
+    var history = Stacks.call(() -> client.get(target, StackHistory.getDefaultInstance()));
     var listing =
         new Listing<RevisionSummary>("Revision")
             .column("Revision", RevisionSummary::getRevision)
@@ -81,8 +81,7 @@ final class StackRevisions {
     }
     var target = Stacks.query(stack, "rollback").toString();
     var answer =
-        Stacks.call(
-            () -> client.typed().post(target, request, DeployStackResponse.getDefaultInstance()));
+        Stacks.call(() -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
     return request.getDryRun()
         ? Changes.preview(context, arguments, stack, answer, binds.changed())
         : DeploymentProgress.follow(context, arguments, stack, answer);

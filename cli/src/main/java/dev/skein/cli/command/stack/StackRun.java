@@ -128,7 +128,7 @@ final class StackRun {
     }
     var path = Stacks.query(target.stack(), "run").toString();
     context.interrupts().arm();
-    var run = client.typed().post(path, request.build(), RunStatus.getDefaultInstance());
+    var run = client.post(path, request.build(), RunStatus.getDefaultInstance());
     run.getWarningsList().forEach(context::warn);
     try {
       return new StackRun(context, arguments, client, run).carryOut(tty);
@@ -213,8 +213,7 @@ final class StackRun {
     var input = hasInput(arguments);
     var create = Query.of("/skein/v1/runs", run.getId()).path("/attach");
     create.with("tty", Boolean.toString(tty)).with("stdin", Boolean.toString(input));
-    var exec =
-        "/exec/" + client.typed().post(create, null, CreatedExec.getDefaultInstance()).getId();
+    var exec = "/exec/" + client.post(create, null, CreatedExec.getDefaultInstance()).getId();
     var streams = connection.duplex(exec + "/start");
     if (!inspect(exec).getRunning()) {
       var _ = ExecCommand.print(context, new LogFrames(streams.received()));
@@ -227,7 +226,7 @@ final class StackRun {
   /// Uses a connection of its own, because the output's thread calls it too.
   private ExecInfo inspect(String exec) throws IOException {
     try (var own = context.client()) {
-      return own.typed().get(exec + "/json", ExecInfo.getDefaultInstance());
+      return own.get(exec + "/json", ExecInfo.getDefaultInstance());
     }
   }
 
@@ -270,7 +269,7 @@ final class StackRun {
 
   private RunStatus renew(boolean start) throws IOException {
     var target = "/skein/v1/runs/" + run.getId() + "/renew?start=" + start;
-    run = client.typed().post(target, null, RunStatus.getDefaultInstance());
+    run = client.post(target, null, RunStatus.getDefaultInstance());
     return run;
   }
 }

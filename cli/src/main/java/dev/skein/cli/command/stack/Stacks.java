@@ -52,7 +52,7 @@ final class Stacks {
 
   static List<Service> services(EngineClient client, String stack) throws IOException {
     var target = Query.of("/services").filter("label", label(stack));
-    return client.typed().list(target, Service.getDefaultInstance());
+    return client.list(target, Service.getDefaultInstance());
   }
 
   /// The ids of a stack's services by their names.

@@ -218,7 +218,6 @@ final class SwarmBackup {
       throws IOException {
     var waiting =
         client
-            .typed()
             .get("/skein/v1/volumes", ClusterVolumeList.getDefaultInstance())
             .getVolumesList()
             .stream()

@@ -311,7 +311,6 @@ public final class SwarmCommands {
   private static List<String> stoppedByLeaving(EngineClient client) throws IOException {
     try {
       return client
-          .typed()
           .get("/skein/v1/volume-users", VolumeUsers.getDefaultInstance())
           .getUsersList()
           .stream()

@@ -192,7 +192,7 @@ final class SwarmRecovery {
     var waiting = new LinkedHashMap<String, String>();
     for (var id : client.names("/services", "Spec.Name").keySet()) {
       var target = Query.of("/skein/v1/services", id).path("/explain").toString();
-      var answer = client.typed().get(target, ExplainServiceResponse.getDefaultInstance());
+      var answer = client.get(target, ExplainServiceResponse.getDefaultInstance());
       if (!answer.getAsDesired()) {
         var why =
             answer.getSlotsCount() > 0

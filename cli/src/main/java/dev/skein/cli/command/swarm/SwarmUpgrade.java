@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Empty;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.framework.Arguments;
@@ -76,26 +75,25 @@ final class SwarmUpgrade {
     if (file == null && !rollback && other != null) {
       throw new UsageException("--" + other + " needs --package or --rollback");
     }
-    TypedClient typed = client.typed();
     UpgradeRequest.Builder request =
         UpgradeRequest.newBuilder().addAllNodes(arguments.texts("node"));
     arguments.copyDuration("timeout", request::setTimeout);
     arguments.copyDuration("monitor", request::setMonitor);
     if (file != null) {
-      request.setDigest(upload(context, typed, Path.of(file)));
+      request.setDigest(upload(context, client, Path.of(file)));
     } else if (rollback) {
       request.setRollback(true);
     } else if (stop) {
       request.setStop(true);
     } else {
-      return follow(context, typed, current(typed), arguments);
+      return follow(context, client, current(client), arguments);
     }
-    Upgrade begun = typed.post(PATH, request.build(), Upgrade.getDefaultInstance());
-    return follow(context, typed, begun, arguments);
+    Upgrade begun = client.post(PATH, request.build(), Upgrade.getDefaultInstance());
+    return follow(context, client, begun, arguments);
   }
 
   /// Returns the package's digest.
-  private static String upload(CommandContext context, TypedClient client, Path file)
+  private static String upload(CommandContext context, EngineClient client, Path file)
       throws IOException {
     String digest = digest(file);
     context.announce("Sending " + file.getFileName() + " (sha256:" + digest + ").");
@@ -126,13 +124,13 @@ final class SwarmUpgrade {
     }
   }
 
-  private static Upgrade current(TypedClient client) throws IOException {
+  private static Upgrade current(EngineClient client) throws IOException {
     return client.get("/swarm", Cluster.getDefaultInstance()).getUpgrade();
   }
 
   /// Prints the progress. The daemon that answers restarts, too.
   private static int follow(
-      CommandContext context, TypedClient client, Upgrade begun, Arguments arguments)
+      CommandContext context, EngineClient client, Upgrade begun, Arguments arguments)
       throws IOException {
     String id = begun.getId();
     if (id.isEmpty()) {
@@ -142,7 +140,7 @@ final class SwarmUpgrade {
         SILENT_TRIALS_MAX
             * Times.duration(begun.getTimeout()).plus(Times.duration(begun.getMonitor())).toNanos();
     var poller = Poller.armed(context, LOOK_AGAIN_NANOS, () -> currentDuringRestarts(client));
-    poller.startingWith(begun).toleratingSilence(patience, client.untyped());
+    poller.startingWith(begun).toleratingSilence(patience, client);
     String shown = "";
     try {
       while (poller.next()) {
@@ -175,7 +173,7 @@ final class SwarmUpgrade {
   }
 
   /// Takes any refusal for an outage.
-  private static Upgrade currentDuringRestarts(TypedClient client) throws IOException {
+  private static Upgrade currentDuringRestarts(EngineClient client) throws IOException {
     try {
       return current(client);
     } catch (ApiException e) {

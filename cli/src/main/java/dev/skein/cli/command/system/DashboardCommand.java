@@ -53,7 +53,7 @@ public final class DashboardCommand {
     var target = Query.of("/skein/v1/dashboard/link").withAny("user", user);
     target.withSwitch(
         "loopback", local != null || (daemon instanceof Endpoint.Ssh && user == null));
-    var link = client.typed().post(target, null, DashboardLink.getDefaultInstance());
+    var link = client.post(target, null, DashboardLink.getDefaultInstance());
     return local == null ? link.getUrl() : local + "/#" + URI.create(link.getUrl()).getFragment();
   }
 

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.task;
 
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Command.ClientAction;
@@ -43,7 +43,7 @@ public final class Stats {
   /// Asks the daemon and builds the tables.
   @FunctionalInterface
   private interface Screen {
-    List<Listing<?>> from(TypedClient client, List<String> names) throws IOException;
+    List<Listing<?>> from(EngineClient client, List<String> names) throws IOException;
   }
 
   public static Leaf service() {
@@ -56,7 +56,7 @@ public final class Stats {
         .calls(showing(Stats::ofService));
   }
 
-  private static List<Listing<?>> ofService(TypedClient client, List<String> names)
+  private static List<Listing<?>> ofService(EngineClient client, List<String> names)
       throws IOException {
     StatsResponse answer = ask(client, Query.of("/skein/v1/services", names.getFirst()));
     return List.of(tasks().addAll(answer.getTasksList()), services(answer));
@@ -71,12 +71,12 @@ public final class Stats {
   }
 
   /// The tasks of these services, or else of all nodes.
-  private static List<Listing<?>> ofTasks(TypedClient client, List<String> services)
+  private static List<Listing<?>> ofTasks(EngineClient client, List<String> services)
       throws IOException {
     List<Query> sources = new ArrayList<>();
     services.forEach(service -> sources.add(Query.of("/skein/v1/services", service)));
     if (services.isEmpty()) {
-      for (String id : client.untyped().names("/nodes", "ID").keySet()) {
+      for (String id : client.names("/nodes", "ID").keySet()) {
         sources.add(Query.of("/skein/v1/nodes", id));
       }
     }
@@ -96,12 +96,12 @@ public final class Stats {
         .calls(showing(Stats::ofNode));
   }
 
-  private static List<Listing<?>> ofNode(TypedClient client, List<String> names)
+  private static List<Listing<?>> ofNode(EngineClient client, List<String> names)
       throws IOException {
     if (names.isEmpty()) {
       return List.of(nodes(ask(client, Query.of("/skein/v1"))));
     }
-    String id = NodeLookup.id(client.untyped(), names.getFirst());
+    String id = NodeLookup.id(client, names.getFirst());
     StatsResponse answer = ask(client, Query.of("/skein/v1/nodes", id));
     return List.of(nodes(answer), tasks().addAll(answer.getTasksList()));
   }
@@ -113,13 +113,13 @@ public final class Stats {
         .calls(showing(Stats::ofCluster));
   }
 
-  private static List<Listing<?>> ofCluster(TypedClient client, List<String> none)
+  private static List<Listing<?>> ofCluster(EngineClient client, List<String> none)
       throws IOException {
     StatsResponse answer = ask(client, Query.of("/skein/v1"));
     return List.of(nodes(answer), services(answer));
   }
 
-  private static StatsResponse ask(TypedClient client, Query of) throws IOException {
+  private static StatsResponse ask(EngineClient client, Query of) throws IOException {
     return client.get(of.path("/stats"), StatsResponse.getDefaultInstance());
   }
 
@@ -133,7 +133,7 @@ public final class Stats {
         context.interrupts().arm();
       }
       do {
-        List<Listing<?>> shown = screen.from(client.typed(), arguments.positional());
+        List<Listing<?>> shown = screen.from(client, arguments.positional());
         StringJoiner text = new StringJoiner("\n", live ? "\u001b[H\u001b[J" : "", "");
         (plain ? shown : shown.subList(0, 1)).forEach(each -> text.add(each.render(format, false)));
         context.out().print(text);

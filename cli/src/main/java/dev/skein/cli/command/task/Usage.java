@@ -64,7 +64,7 @@ public final class Usage {
       context.out().println(Json.write(client.object(query.toString())));
       return ExitCode.SUCCESS;
     }
-    UsageHistory history = client.typed().get(query, UsageHistory.getDefaultInstance());
+    UsageHistory history = client.get(query, UsageHistory.getDefaultInstance());
     context.out().print(table(history));
     if (!history.getWarning().isEmpty()) {
       context.warn(history.getWarning());

@@ -80,7 +80,7 @@ public final class TokenCommands {
     if (lifetime != null) {
       request.setLifetime(Times.proto(lifetime));
     }
-    var created = client.typed().post(PATH, request.build(), CreatedToken.getDefaultInstance());
+    var created = client.post(PATH, request.build(), CreatedToken.getDefaultInstance());
     context.println(created.getToken());
     return ExitCode.SUCCESS;
   }
@@ -107,7 +107,7 @@ public final class TokenCommands {
                 "ExpiresAt",
                 token -> token.hasExpiresAt() ? Times.instant(token.getExpiresAt()).toString() : "")
             .column("Description", Token::getDescription);
-    client.typed().each(PATH, Token.getDefaultInstance(), listing::add);
+    client.each(PATH, Token.getDefaultInstance(), listing::add);
     return Filters.print(context, arguments, listing.sortBy("User"));
   }
 

@@ -3,7 +3,6 @@ package dev.skein.cli.command.user;
 import com.google.protobuf.Empty;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -82,7 +81,7 @@ public final class UserCommands {
             .setRole(role(arguments))
             .addAllStacks(arguments.texts("stack"))
             .addAllShares(arguments.all("share", Share.class));
-    var created = client.typed().post(PATH, spec.build(), CreatedObject.getDefaultInstance());
+    var created = client.post(PATH, spec.build(), CreatedObject.getDefaultInstance());
     context.println(created.getId());
     return ExitCode.SUCCESS;
   }
@@ -105,7 +104,7 @@ public final class UserCommands {
             .column("Stacks", user -> String.join(",", user.getSpec().getStacksList()))
             .column("Shares", user -> text(user.getSpec().getSharesList()))
             .field("CreatedAt", "CREATED", user -> Human.ago(user.getCreatedAt(), context.now()));
-    client.typed().each(Filters.target(PATH, arguments), User.getDefaultInstance(), listing::add);
+    client.each(Filters.target(PATH, arguments), User.getDefaultInstance(), listing::add);
     return Filters.print(context, arguments, listing.sortBy("Name"));
   }
 
@@ -130,13 +129,13 @@ public final class UserCommands {
                   if (arguments.otherThan(Set.of()) == null) {
                     throw new UsageException("say what to change, for example with --role");
                   }
-                  var _ = client.change(() -> replace(client.typed(), name, arguments));
+                  var _ = client.change(() -> replace(client, name, arguments));
                   context.println(name);
                   return ExitCode.SUCCESS;
                 }));
   }
 
-  private static Empty replace(TypedClient client, String name, Arguments arguments)
+  private static Empty replace(EngineClient client, String name, Arguments arguments)
       throws IOException {
     var user = client.get(Query.of(PATH, name), User.getDefaultInstance());
     var stacks = new ArrayList<>(user.getSpec().getStacksList());
@@ -188,7 +187,7 @@ public final class UserCommands {
         .calls(
             explained(
                 (context, arguments, client) -> {
-                  var me = client.typed().get("/skein/v1/whoami", Principal.getDefaultInstance());
+                  var me = client.get("/skein/v1/whoami", Principal.getDefaultInstance());
                   var listing =
                       new Listing<Principal>("Name")
                           .column("Name", Principal::getUser)

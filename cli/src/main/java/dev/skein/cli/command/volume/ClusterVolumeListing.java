@@ -70,7 +70,7 @@ final class ClusterVolumeListing {
   /// The volumes and old copies of a node, or of all nodes for the empty name.
   static ClusterVolumeList list(EngineClient client, String node) throws IOException {
     var target = Query.of("/skein/v1/volumes").with("node", node).toString();
-    return client.typed().get(target, ClusterVolumeList.getDefaultInstance());
+    return client.get(target, ClusterVolumeList.getDefaultInstance());
   }
 
   private static String lastBackup(ClusterVolume volume, CommandContext context) {

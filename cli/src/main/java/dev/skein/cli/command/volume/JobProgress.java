@@ -95,7 +95,7 @@ final class JobProgress {
         new Poller<>(
             context,
             WAIT_NANOS,
-            () -> client.typed().get(target, VolumeJobList.getDefaultInstance()).getJobs(0));
+            () -> client.get(target, VolumeJobList.getDefaultInstance()).getJobs(0));
     poller.startingWith(begun).toleratingSilence(SILENCE_NANOS_MAX, this::reconnect);
     var busyAt = poller.answeredAt();
     var shownAt = busyAt;

@@ -23,9 +23,8 @@ public final class LostVolumes {
   public static int restore(
       CommandContext context, Arguments arguments, EngineClient client, String repository)
       throws IOException {
-    var typed = client.typed();
     var earlier = VolumeJobList.newBuilder();
-    typed.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
+    client.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
         .filter(status -> status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE)
         .filter(status -> !JobWords.hasEnded(status))
         .forEach(earlier::addJobs);
@@ -35,7 +34,7 @@ public final class LostVolumes {
     }
     var members = client.names("/nodes", "ID").keySet();
     var lost =
-        typed
+        client
             .get("/skein/v1/volumes", ClusterVolumeList.getDefaultInstance())
             .getVolumesList()
             .stream()

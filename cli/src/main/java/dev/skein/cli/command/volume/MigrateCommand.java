@@ -78,8 +78,7 @@ public final class MigrateCommand {
 
     var target = Query.of("/tasks", begun.getTaskId()).toString();
     var poller =
-        Poller.armed(
-            context, WAIT_NANOS, () -> client.typed().get(target, Task.getDefaultInstance()));
+        Poller.armed(context, WAIT_NANOS, () -> client.get(target, Task.getDefaultInstance()));
     var isInterrupted = context.interrupts().await(WAIT_NANOS);
     // The leader gives a replacement up after ten minutes.
     while (!isInterrupted && poller.next()) {

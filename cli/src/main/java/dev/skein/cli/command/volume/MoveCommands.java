@@ -107,7 +107,7 @@ final class MoveCommands {
         arguments.positional().isEmpty()
             ? Query.of(JOBS_ROUTE)
             : Query.of(JOBS_ROUTE, arguments.name(0));
-    var found = client.typed().get(target, VolumeJobList.getDefaultInstance());
+    var found = client.get(target, VolumeJobList.getDefaultInstance());
     if (follows) {
       return JobProgress.follow(context, arguments, found);
     }

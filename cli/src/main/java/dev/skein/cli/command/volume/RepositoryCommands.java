@@ -121,7 +121,7 @@ final class RepositoryCommands {
 
   private static SavedRepository replace(EngineClient client, String name, Arguments arguments)
       throws IOException {
-    var read = client.typed().get(Query.of(PATH, name), Repository.getDefaultInstance());
+    var read = client.get(Query.of(PATH, name), Repository.getDefaultInstance());
     var target =
         Query.of(PATH, read.getId()).path("/update").with("version", read.getVersion().getIndex());
     var spec = read.getSpec().toBuilder().setUrl(arguments.text("url", read.getSpec().getUrl()));
@@ -138,12 +138,10 @@ final class RepositoryCommands {
     }
     arguments.copyDuration("check-interval", spec::setCheckInterval);
     arguments.all("label", KeyValue.class).forEach(it -> spec.putLabels(it.key(), it.value()));
-    return client
-        .typed()
-        .post(
-            target.withAny("unchecked", arguments.is("no-check") ? true : null),
-            spec.build(),
-            SavedRepository.getDefaultInstance());
+    return client.post(
+        target.withAny("unchecked", arguments.is("no-check") ? true : null),
+        spec.build(),
+        SavedRepository.getDefaultInstance());
   }
 
   private static int report(CommandContext context, SavedRepository saved) {
@@ -168,10 +166,7 @@ final class RepositoryCommands {
                       RepositoryWait.during(
                               context,
                               name,
-                              () ->
-                                  client
-                                      .typed()
-                                      .post(target, null, Repository.getDefaultInstance()))
+                              () -> client.post(target, null, Repository.getDefaultInstance()))
                           .getCheckError();
                   if (!error.isEmpty()) {
                     context.printError(
@@ -204,9 +199,7 @@ final class RepositoryCommands {
             .field("ID", Repository::getId)
             .field("Name", repository -> repository.getSpec().getName())
             .field("URL", repository -> repository.getSpec().getUrl());
-    client
-        .typed()
-        .each(Filters.target(PATH, arguments), Repository.getDefaultInstance(), listing::add);
+    client.each(Filters.target(PATH, arguments), Repository.getDefaultInstance(), listing::add);
     return Filters.print(context, arguments, listing.sortBy("Name"));
   }
 

@@ -30,8 +30,7 @@ final class RepositoryWait {
   private static void say(CommandContext context, String name) {
     var places = new ArrayList<String>();
     try (var client = context.client()) {
-      for (var each :
-          client.typed().list("/skein/v1/repositories", Repository.getDefaultInstance())) {
+      for (var each : client.list("/skein/v1/repositories", Repository.getDefaultInstance())) {
         if (name.isEmpty() || name.equals(each.getSpec().getName())) {
           places.add("%s (%s)".formatted(each.getSpec().getName(), each.getSpec().getUrl()));
         }

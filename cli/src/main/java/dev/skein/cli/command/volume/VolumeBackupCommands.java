@@ -107,7 +107,7 @@ final class VolumeBackupCommands {
         RepositoryWait.during(
             context,
             arguments.text("repository", ""),
-            () -> client.typed().get(target, SnapshotList.getDefaultInstance()));
+            () -> client.get(target, SnapshotList.getDefaultInstance()));
     var full = arguments.is("no-trunc");
     var listing =
         new Listing<VolumeSnapshot>("ID")
@@ -147,12 +147,10 @@ final class VolumeBackupCommands {
                           context,
                           request.getRepository(),
                           () ->
-                              client
-                                  .typed()
-                                  .post(
-                                      "/skein/v1/volume-snapshots/forget",
-                                      request,
-                                      VolumeSnapshot.getDefaultInstance()));
+                              client.post(
+                                  "/skein/v1/volume-snapshots/forget",
+                                  request,
+                                  VolumeSnapshot.getDefaultInstance()));
                   context.println(gone.getId());
                   return ExitCode.SUCCESS;
                 }));
@@ -252,7 +250,7 @@ final class VolumeBackupCommands {
 
   static VolumeJobList post(EngineClient client, Query target, @Nullable Message request)
       throws IOException {
-    return client.typed().post(target, request, VolumeJobList.getDefaultInstance());
+    return client.post(target, request, VolumeJobList.getDefaultInstance());
   }
 
   static ClientAction ofNewDaemon(ClientAction action) {

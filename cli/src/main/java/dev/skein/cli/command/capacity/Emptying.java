@@ -1,12 +1,11 @@
 package dev.skein.cli.command.capacity;
 
-import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.NodePaths;
 import dev.skein.model.TaskStates;
 import dev.skein.model.UserText;
@@ -37,7 +36,7 @@ final class Emptying {
   private static final int PATIENCE = 30;
 
   private final CommandContext context;
-  private final TypedClient client;
+  private final EngineClient client;
   private final Consolidation plan;
   private final PrintStream out;
 
@@ -47,14 +46,14 @@ final class Emptying {
   /// The ids of the nodes that run tasks of global services.
   private final Set<String> withGlobalTasks = new HashSet<>();
 
-  Emptying(CommandContext context, TypedClient client, Consolidation plan, PrintStream out) {
+  Emptying(CommandContext context, EngineClient client, Consolidation plan, PrintStream out) {
     this.context = context;
     this.client = client;
     this.plan = plan;
     this.out = out;
   }
 
-  static Rearrangement rearrangement(TypedClient client) throws IOException {
+  static Rearrangement rearrangement(EngineClient client) throws IOException {
     return client.get("/swarm", Cluster.getDefaultInstance()).getRearrangement();
   }
 
@@ -71,38 +70,38 @@ final class Emptying {
     if (plan.getMovesCount() > 0) {
       say("\nMoving node by node. To stop: skein swarm consolidate --stop");
     }
-    context.interrupts().arm();
-    int failures = 0;
+    var poller = Poller.armed(context, WAIT_NANOS, this::progress).toleratingOutages(PATIENCE);
     int sinceEnd = 0;
-    do {
-      try {
-        var now = rearrangement(client);
-        if (!now.getId().equals(plan.getId())) {
-          say("Another rearrangement was begun since.");
-          return ExitCode.FAILURE;
-        }
-        var nodes =
-            plan.getNodesList().stream()
-                .filter(node -> now.getEmptiedNodeIdsList().contains(node.getId()))
-                .toList();
-        look(nodes);
-        failures = 0;
-        boolean isDone = now.getState() == RearrangementState.REARRANGEMENT_STATE_COMPLETED;
-        boolean areEmpty = left.values().stream().allMatch(String::isEmpty);
-        if (now.getState() == RearrangementState.REARRANGEMENT_STATE_STOPPED
-            || (isDone && (areEmpty || sinceEnd++ == PATIENCE))) {
-          say(Human.capital(UserText.oneLine(now.getMessage())) + ".");
-          conclude(nodes);
-          return isDone && areEmpty ? ExitCode.SUCCESS : ExitCode.FAILURE;
-        }
-      } catch (ApiException | UnreachableException e) {
-        if (failures++ == PATIENCE || (e instanceof ApiException api && api.status() != 503)) {
-          throw e;
-        }
+    while (poller.next()) {
+      var now = poller.answer();
+      if (!now.getId().equals(plan.getId())) {
+        say("Another rearrangement was begun since.");
+        return ExitCode.FAILURE;
       }
-    } while (!context.interrupts().await(WAIT_NANOS));
+      boolean isDone = now.getState() == RearrangementState.REARRANGEMENT_STATE_COMPLETED;
+      boolean areEmpty = left.values().stream().allMatch(String::isEmpty);
+      if (now.getState() == RearrangementState.REARRANGEMENT_STATE_STOPPED
+          || (isDone && (areEmpty || sinceEnd++ == PATIENCE))) {
+        say(Human.capital(UserText.oneLine(now.getMessage())) + ".");
+        conclude(emptied(now));
+        return isDone && areEmpty ? ExitCode.SUCCESS : ExitCode.FAILURE;
+      }
+    }
     say("Operation continuing in background. To stop it: skein swarm consolidate --stop");
     return ExitCode.SUCCESS;
+  }
+
+  private Rearrangement progress() throws IOException {
+    var now = rearrangement(client);
+    if (now.getId().equals(plan.getId())) {
+      look(emptied(now));
+    }
+    return now;
+  }
+
+  private List<PlannedNode> emptied(Rearrangement now) {
+    var ids = now.getEmptiedNodeIdsList();
+    return plan.getNodesList().stream().filter(node -> ids.contains(node.getId())).toList();
   }
 
   private void look(List<PlannedNode> nodes) throws IOException {
@@ -110,15 +109,13 @@ final class Emptying {
       return;
     }
     var found = new HashMap<String, String>();
-    client.each(
-        "/nodes",
-        Node.getDefaultInstance(),
-        node ->
-            node.getVolumeClaimsList().stream()
-                .filter(claim -> isToMove(node.getId(), claim))
-                .forEach(
-                    claim ->
-                        found.put(node.getId(), "the " + NodePaths.describe(claim.getVolume()))));
+    for (var node : client.list("/nodes", Node.getDefaultInstance())) {
+      for (var claim : node.getVolumeClaimsList()) {
+        if (isToMove(node.getId(), claim)) {
+          found.put(node.getId(), "the " + NodePaths.describe(claim.getVolume()));
+        }
+      }
+    }
     var replicas = new HashMap<String, Integer>();
     var ids = nodes.stream().map(PlannedNode::getId).toList();
     client.each(
@@ -134,7 +131,7 @@ final class Emptying {
             withGlobalTasks.add(task.getNodeId());
           }
         });
-    replicas.forEach((id, count) -> found.put(id, count + (count == 1 ? " replica" : " replicas")));
+    replicas.forEach((id, count) -> found.put(id, Human.count(count, "replica")));
     for (var node : nodes) {
       String has = found.getOrDefault(node.getId(), "");
       if (!has.equals(left.put(node.getId(), has))) {

@@ -2,7 +2,6 @@ package dev.skein.cli.command.copy;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -101,9 +100,7 @@ final class CopyTransfer {
       show("\n");
     }
     if (failure.get().isEmpty()) {
-      var end =
-          new TypedClient(client)
-              .get("/exec/" + copy.getId() + "/json", ExecInfo.getDefaultInstance());
+      var end = client.get("/exec/" + copy.getId() + "/json", ExecInfo.getDefaultInstance());
       fail(end.hasExitCode() && end.getExitCode() == 0 ? "" : "the connection broke");
     }
     if (!failure.get().isEmpty()) {

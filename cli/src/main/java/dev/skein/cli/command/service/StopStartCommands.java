@@ -2,7 +2,6 @@ package dev.skein.cli.command.service;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
@@ -11,6 +10,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.GoDuration;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.StackServiceState;
@@ -20,7 +20,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
 
 /// `skein service stop` and `start`, and the waiting that they share with the commands for stacks.
 public final class StopStartCommands {
@@ -88,17 +87,21 @@ public final class StopStartCommands {
       Query target,
       StopStartRequest first)
       throws IOException {
-    long timeout = Objects.requireNonNullElse(arguments.get("timeout", Long.class), TIMEOUT_NANOS);
-    var begun = context.nanoTime();
+    long timeout = arguments.number("timeout", TIMEOUT_NANOS);
+    var request = first.toBuilder();
     var shown = new HashSet<String>();
-    context.interrupts().arm();
-    for (var request = first; ; request = first.toBuilder().clearRerun().build()) {
-      var answer =
-          new TypedClient(client)
-              .post(target.toString(), request, StopStartResponse.getDefaultInstance());
-      answer.getWarningsList().forEach(context::warn);
-      var open = new ArrayList<String>();
-      for (var service : answer.getServicesList()) {
+    var open = new ArrayList<String>();
+    var poller =
+        Poller.armed(
+                context,
+                PAUSE_NANOS,
+                () -> client.post(target, request.build(), StopStartResponse.getDefaultInstance()))
+            .within(timeout);
+    while (poller.next()) {
+      request.clearRerun();
+      open.clear();
+      poller.answer().getWarningsList().forEach(context::warn);
+      for (var service : poller.answer().getServicesList()) {
         var isDone = service.getState() == StackServiceState.STACK_SERVICE_STATE_DONE;
         var usual = isDone ? "started" : "waits for its tasks to be healthy";
         var line =
@@ -120,13 +123,11 @@ public final class StopStartCommands {
       if (open.isEmpty()) {
         return ExitCode.SUCCESS;
       }
-      var isLate = context.nanoTime() - begun > timeout;
-      if (isLate || context.interrupts().await(PAUSE_NANOS)) {
-        var why = isLate ? "Not done within " + GoDuration.format(timeout) : "Interrupted";
-        context.printError(
-            "%s: %s. Repeat the command to go on.".formatted(why, String.join("; ", open)));
-        return isLate ? ExitCode.FAILURE : ExitCode.UNKNOWN;
-      }
     }
+    var why =
+        poller.hasTimedOut() ? "Not done within " + GoDuration.format(timeout) : "Interrupted";
+    context.printError(
+        "%s: %s. Repeat the command to go on.".formatted(why, String.join("; ", open)));
+    return poller.hasTimedOut() ? ExitCode.FAILURE : ExitCode.UNKNOWN;
   }
 }

@@ -2,12 +2,12 @@ package dev.skein.cli.command.stack;
 
 import com.google.gson.JsonArray;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.model.LetterCase;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.BindVolume;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.SeedAction;
@@ -40,16 +40,13 @@ final class Changes {
     } else if (answer.getChangesCount() == 0 && volumes.isEmpty()) {
       context.println("Stack " + stack + " is up to date.");
     } else {
-      for (var change : answer.getChangesList()) {
-        lines(change).forEach(line -> context.println(UserText.oneLine(line)));
-      }
-      for (var volume : volumes) {
-        lines(volume).forEach(line -> context.println(UserText.oneLine(line)));
-      }
+      answer.getChangesList().forEach(change -> lines(change).forEach(context::printOneLine));
+      volumes.forEach(volume -> lines(volume).forEach(context::printOneLine));
       var replaced =
           answer.getChangesList().stream().mapToLong(StackChange::getReplacedCount).sum();
       context.println(
-          "%s would be replaced.".formatted(replaced == 0 ? "No task" : tasks(replaced)));
+          "%s would be replaced."
+              .formatted(replaced == 0 ? "No task" : Human.count(replaced, "task")));
     }
     return arguments.is("exit-code") && answer.getChangesCount() > 0
         ? ExitCode.FAILURE
@@ -87,7 +84,7 @@ final class Changes {
       lines.add(
           "    replaces %s: %s%s"
               .formatted(
-                  tasks(change.getReplacedCount()),
+                  Human.count(change.getReplacedCount(), "task"),
                   String.join(", ", change.getReplacedTasksList()),
                   change.getReplacedCount() > change.getReplacedTasksCount() ? ", …" : ""));
     }
@@ -131,9 +128,5 @@ final class Changes {
     return DIGEST
         .matcher(value.replace("@" + DeployedImages.UNKNOWN, " (a new build)"))
         .replaceAll("$1");
-  }
-
-  private static String tasks(long count) {
-    return count + (count == 1 ? " task" : " tasks");
   }
 }

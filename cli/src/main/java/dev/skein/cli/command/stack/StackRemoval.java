@@ -2,12 +2,12 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.TaskStates;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Task;
@@ -49,10 +49,9 @@ final class StackRemoval {
             });
     context.interrupts().arm();
     for (var stack : arguments.is("detach") ? List.<String>of() : removed) {
-      while (hasLiveTasks(client, stack)) {
-        if (context.interrupts().await(WAIT_NANOS)) {
-          return code;
-        }
+      var poller = new Poller<>(context, WAIT_NANOS, () -> hasLiveTasks(client, stack));
+      if (!poller.until(hasLive -> !hasLive)) {
+        break;
       }
     }
     return code;
@@ -60,11 +59,10 @@ final class StackRemoval {
 
   private static boolean hasLiveTasks(EngineClient client, String stack) throws IOException {
     var states = new HashSet<TaskState>();
-    new TypedClient(client)
-        .each(
-            Query.of("/tasks").filter("label", Stacks.label(stack)),
-            Task.getDefaultInstance(),
-            task -> states.add(task.getStatus().getState()));
+    client.each(
+        Query.of("/tasks").filter("label", Stacks.label(stack)),
+        Task.getDefaultInstance(),
+        task -> states.add(task.getStatus().getState()));
     return !states.stream().allMatch(TaskStates::isTerminal);
   }
 }

@@ -3,7 +3,6 @@ package dev.skein.cli.command.stack;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.command.task.ExecCommand;
 import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.compose.model.Problems;
@@ -18,6 +17,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Terminal;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.GoDuration;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.CreateRunRequest;
@@ -128,7 +128,7 @@ final class StackRun {
     }
     var path = Stacks.query(target.stack(), "run").toString();
     context.interrupts().arm();
-    var run = new TypedClient(client).post(path, request.build(), RunStatus.getDefaultInstance());
+    var run = client.post(path, request.build(), RunStatus.getDefaultInstance());
     run.getWarningsList().forEach(context::warn);
     try {
       return new StackRun(context, arguments, client, run).carryOut(tty);
@@ -174,7 +174,7 @@ final class StackRun {
   }
 
   private int carryOut(boolean tty) throws IOException {
-    long timeout = Objects.requireNonNullElse(arguments.get("timeout", Long.class), TIMEOUT_NANOS);
+    long timeout = arguments.number("timeout", TIMEOUT_NANOS);
     await(() -> hasReached(TaskState.TASK_STATE_READY), timeout, "a node to prepare the task");
     try (var connection = context.client()) {
       var output = run.getAttachable() && !hasEnded() ? attach(connection, tty) : null;
@@ -213,11 +213,7 @@ final class StackRun {
     var input = hasInput(arguments);
     var create = Query.of("/skein/v1/runs", run.getId()).path("/attach");
     create.with("tty", Boolean.toString(tty)).with("stdin", Boolean.toString(input));
-    var exec =
-        "/exec/"
-            + new TypedClient(client)
-                .post(create.toString(), null, CreatedExec.getDefaultInstance())
-                .getId();
+    var exec = "/exec/" + client.post(create, null, CreatedExec.getDefaultInstance()).getId();
     var streams = connection.duplex(exec + "/start");
     if (!inspect(exec).getRunning()) {
       var _ = ExecCommand.print(context, new LogFrames(streams.received()));
@@ -230,7 +226,7 @@ final class StackRun {
   /// Uses a connection of its own, because the output's thread calls it too.
   private ExecInfo inspect(String exec) throws IOException {
     try (var own = context.client()) {
-      return new TypedClient(own).get(exec + "/json", ExecInfo.getDefaultInstance());
+      return own.get(exec + "/json", ExecInfo.getDefaultInstance());
     }
   }
 
@@ -249,30 +245,31 @@ final class StackRun {
 
   /// Keeps the run alive until the condition holds.
   private void await(BooleanSupplier condition, long nanos, String awaited) throws IOException {
-    var begun = context.nanoTime();
+    var poller = new Poller<>(context, PAUSE_NANOS, () -> renew(false));
+    poller.startingWith(run).within(nanos);
     var told = "";
-    while (!condition.getAsBoolean()) {
-      var problem = run.getStatus().getErr();
-      if (context.nanoTime() - begun > nanos) {
-        throw new FailureException(
-            "Gave up waiting for %s after %s. %s"
-                .formatted(awaited, GoDuration.format(nanos), problem)
-                .strip());
+    while (poller.next()) {
+      if (condition.getAsBoolean()) {
+        return;
       }
+      var problem = run.getStatus().getErr();
       if (!problem.isEmpty() && !problem.equals(told) && !hasReached(TaskState.TASK_STATE_READY)) {
         told = problem;
         context.printError("Waiting for " + awaited + ": " + problem);
         context.err().flush();
       }
-      if (context.interrupts().await(PAUSE_NANOS)) {
-        throw new FailureException("Interrupted: the run is stopped and removed.");
-      }
-      renew(false);
     }
+    throw new FailureException(
+        poller.hasTimedOut()
+            ? "Gave up waiting for %s after %s. %s"
+                .formatted(awaited, GoDuration.format(nanos), run.getStatus().getErr())
+                .strip()
+            : "Interrupted: the run is stopped and removed.");
   }
 
-  private void renew(boolean start) throws IOException {
+  private RunStatus renew(boolean start) throws IOException {
     var target = "/skein/v1/runs/" + run.getId() + "/renew?start=" + start;
-    run = new TypedClient(client).post(target, null, RunStatus.getDefaultInstance());
+    run = client.post(target, null, RunStatus.getDefaultInstance());
+    return run;
   }
 }

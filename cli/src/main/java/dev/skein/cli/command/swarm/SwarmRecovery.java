@@ -16,6 +16,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.LiveLines;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.BackupSettings;
 import dev.skein.model.TextFile;
 import dev.skein.model.Times;
@@ -60,11 +61,6 @@ final class SwarmRecovery {
   private BackupContents contents = BackupContents.getDefaultInstance();
   private BackupProgress last = BackupProgress.getDefaultInstance();
   private LiveLines lines;
-
-  /// What the command still waits for: a sentence for each subject.
-  private interface Awaited {
-    Map<String, String> look() throws IOException;
-  }
 
   SwarmRecovery(CommandContext context, Arguments arguments, EngineClient client) {
     this.context = context;
@@ -118,8 +114,7 @@ final class SwarmRecovery {
           start empty: skein service update --backup-rm --volume-roaming SERVICE\
           """);
     }
-    var limit = arguments.get("timeout", Long.class);
-    await(limit == null ? RUNNING_WITHIN : Duration.ofNanos(limit), this::unsettled);
+    await(Duration.ofNanos(arguments.number("timeout", RUNNING_WITHIN.toNanos())), this::unsettled);
     context.println("The swarm is back, and all services are as desired.");
     return ExitCode.SUCCESS;
   }
@@ -150,19 +145,20 @@ final class SwarmRecovery {
 
   private void describe() {
     var state = contents.getState();
-    say("Snapshot %.8s of swarm %s".formatted(contents.getSnapshotId(), contents.getSwarm()));
-    say(
+    context.printOneLine(
+        "Snapshot %.8s of swarm %s".formatted(contents.getSnapshotId(), contents.getSwarm()));
+    context.printOneLine(
         "  State: %s; services: %d, secrets: %d, nodes: %d"
             .formatted(
                 age(state.getCreatedAt()),
                 state.getServices(),
                 state.getSecrets(),
                 state.getNodes()));
-    say(
+    context.printOneLine(
         "  Images: as old as the state; %d with %s"
             .formatted(contents.getImages(), Human.bytes(contents.getImageBytes())));
     for (var volume : contents.getVolumesList()) {
-      say(
+      context.printOneLine(
           "  Volume %s of %s: %s; consistency: %s"
               .formatted(
                   volume.getVolume(),
@@ -177,10 +173,6 @@ final class SwarmRecovery {
     contents.getProblemsList().forEach(context::warn);
     contents.getWarningsList().forEach(context::warn);
     context.err().flush();
-  }
-
-  private void say(String line) {
-    context.println(UserText.oneLine(line));
   }
 
   private String age(Timestamp at) {
@@ -200,7 +192,7 @@ final class SwarmRecovery {
     var waiting = new LinkedHashMap<String, String>();
     for (var id : client.names("/services", "Spec.Name").keySet()) {
       var target = Query.of("/skein/v1/services", id).path("/explain").toString();
-      var answer = new TypedClient(client).get(target, ExplainServiceResponse.getDefaultInstance());
+      var answer = client.get(target, ExplainServiceResponse.getDefaultInstance());
       if (!answer.getAsDesired()) {
         var why =
             answer.getSlotsCount() > 0
@@ -212,17 +204,19 @@ final class SwarmRecovery {
     return waiting;
   }
 
-  private void await(Duration limit, Awaited awaited) throws IOException {
-    var began = context.nanoTime();
+  /// @param awaited returns a sentence for each subject that the command still waits for
+  private void await(Duration limit, EngineClient.Change<Map<String, String>> awaited)
+      throws IOException {
     lines = new LiveLines(context);
-    for (var left = awaited.look(); !left.isEmpty(); left = awaited.look()) {
-      lines.show(left);
-      if (context.nanoTime() - began > limit.toNanos() || context.interrupts().await(LOOK_NANOS)) {
-        throw new FailureException(
-            "The swarm is restored, but the wait for it has ended. Repeat this command to go on. "
-                + UserText.oneLine(String.join("; ", left.values())));
+    var poller = new Poller<>(context, LOOK_NANOS, awaited).within(limit.toNanos());
+    while (poller.next()) {
+      lines.show(poller.answer());
+      if (poller.answer().isEmpty()) {
+        return;
       }
     }
-    lines.show(Map.of());
+    throw new FailureException(
+        "The swarm is restored, but the wait for it has ended. Repeat this command to go on. "
+            + UserText.oneLine(String.join("; ", poller.answer().values())));
   }
 }

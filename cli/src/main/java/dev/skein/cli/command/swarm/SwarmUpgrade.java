@@ -1,11 +1,9 @@
 package dev.skein.cli.command.swarm;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.Duration;
 import com.google.protobuf.Empty;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.framework.Arguments;
@@ -15,6 +13,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.Sha256;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
@@ -76,30 +75,25 @@ final class SwarmUpgrade {
     if (file == null && !rollback && other != null) {
       throw new UsageException("--" + other + " needs --package or --rollback");
     }
-    TypedClient typed = new TypedClient(client);
     UpgradeRequest.Builder request =
         UpgradeRequest.newBuilder().addAllNodes(arguments.texts("node"));
-    arguments.all("timeout", Long.class).forEach(nanos -> request.setTimeout(duration(nanos)));
-    arguments.all("monitor", Long.class).forEach(nanos -> request.setMonitor(duration(nanos)));
+    arguments.copyDuration("timeout", request::setTimeout);
+    arguments.copyDuration("monitor", request::setMonitor);
     if (file != null) {
-      request.setDigest(upload(context, typed, Path.of(file)));
+      request.setDigest(upload(context, client, Path.of(file)));
     } else if (rollback) {
       request.setRollback(true);
     } else if (stop) {
       request.setStop(true);
     } else {
-      return follow(context, typed, current(typed), arguments);
+      return follow(context, client, current(client), arguments);
     }
-    Upgrade begun = typed.post(PATH, request.build(), Upgrade.getDefaultInstance());
-    return follow(context, typed, begun, arguments);
-  }
-
-  private static Duration duration(long nanos) {
-    return Times.proto(java.time.Duration.ofNanos(nanos));
+    Upgrade begun = client.post(PATH, request.build(), Upgrade.getDefaultInstance());
+    return follow(context, client, begun, arguments);
   }
 
   /// Returns the package's digest.
-  private static String upload(CommandContext context, TypedClient client, Path file)
+  private static String upload(CommandContext context, EngineClient client, Path file)
       throws IOException {
     String digest = digest(file);
     context.announce("Sending " + file.getFileName() + " (sha256:" + digest + ").");
@@ -130,13 +124,13 @@ final class SwarmUpgrade {
     }
   }
 
-  private static Upgrade current(TypedClient client) throws IOException {
+  private static Upgrade current(EngineClient client) throws IOException {
     return client.get("/swarm", Cluster.getDefaultInstance()).getUpgrade();
   }
 
   /// Prints the progress. The daemon that answers restarts, too.
   private static int follow(
-      CommandContext context, TypedClient client, Upgrade begun, Arguments arguments)
+      CommandContext context, EngineClient client, Upgrade begun, Arguments arguments)
       throws IOException {
     String id = begun.getId();
     if (id.isEmpty()) {
@@ -145,41 +139,45 @@ final class SwarmUpgrade {
     long patience =
         SILENT_TRIALS_MAX
             * Times.duration(begun.getTimeout()).plus(Times.duration(begun.getMonitor())).toNanos();
-    long heardAt = context.nanoTime();
-    context.interrupts().arm();
+    var poller = Poller.armed(context, LOOK_AGAIN_NANOS, () -> currentDuringRestarts(client));
+    poller.startingWith(begun).toleratingSilence(patience, client);
     String shown = "";
-    for (Upgrade now = begun; now.getId().equals(id); ) {
-      String message = now.getMessage();
-      boolean stopped = now.getState() == UpgradeState.UPGRADE_STATE_STOPPED;
-      if (stopped && !arguments.is("stop")) {
-        context.err().println(message);
-        return ExitCode.FAILURE;
-      }
-      if (!message.equals(shown)) {
-        context.announce(message);
-        shown = message;
-      }
-      if (stopped
-          || now.getState() == UpgradeState.UPGRADE_STATE_COMPLETED
-          || arguments.is("detach")) {
-        return ExitCode.SUCCESS;
-      }
-      if (context.interrupts().await(LOOK_AGAIN_NANOS)) {
-        context.err().println("The upgrade continues: see 'skein swarm upgrade'.");
-        return ExitCode.UNKNOWN;
-      }
-      try {
-        now = current(client);
-        heardAt = context.nanoTime();
-      } catch (UnreachableException | ApiException e) {
-        client.untyped().close();
-        if (context.nanoTime() - heardAt > patience) {
-          context.err().println(e.getMessage() + "\nRun 'skein swarm upgrade' on another manager.");
+    try {
+      while (poller.next()) {
+        Upgrade now = poller.answer();
+        if (!now.getId().equals(id)) {
+          context.err().println("Another upgrade has begun: see 'skein swarm upgrade'.");
           return ExitCode.UNKNOWN;
         }
+        String message = now.getMessage();
+        boolean stopped = now.getState() == UpgradeState.UPGRADE_STATE_STOPPED;
+        if (stopped && !arguments.is("stop")) {
+          context.err().println(message);
+          return ExitCode.FAILURE;
+        }
+        if (!message.equals(shown)) {
+          context.announce(message);
+          shown = message;
+        }
+        if (stopped
+            || now.getState() == UpgradeState.UPGRADE_STATE_COMPLETED
+            || arguments.is("detach")) {
+          return ExitCode.SUCCESS;
+        }
       }
+      context.err().println("The upgrade continues: see 'skein swarm upgrade'.");
+    } catch (UnreachableException e) {
+      context.err().println(e.getMessage() + "\nRun 'skein swarm upgrade' on another manager.");
     }
-    context.err().println("Another upgrade has begun: see 'skein swarm upgrade'.");
     return ExitCode.UNKNOWN;
+  }
+
+  /// Takes any refusal for an outage.
+  private static Upgrade currentDuringRestarts(EngineClient client) throws IOException {
+    try {
+      return current(client);
+    } catch (ApiException e) {
+      throw new UnreachableException(String.valueOf(e.getMessage()), e);
+    }
   }
 }

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.task;
 
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Command.ClientAction;
@@ -38,20 +38,12 @@ public final class Stats {
   private static final Flag NO_STREAM =
       Flag.bool("no-stream", "Print once and end, as without a terminal");
 
-  private static final String TASKS =
-      "{{.Name}}\t{{.Node}}\t{{.CPUPerc}}\t{{.MemUsage}}\t{{.MemPerc}}\t{{.BlockIO}}\t{{.PIDs}}";
-  private static final String NODES =
-      "{{.Name}}\t{{.Tasks}}\t{{.CPUPerc}}\t{{.MemUsage}}\t{{.MemPerc}}\t{{.NetIO}}\t{{.BlockIO}}";
-  private static final String SERVICES =
-      "{{.Name}}\t{{.Tasks}}\t{{.CPUs}}\t{{.Memory}}\t{{.Connections}}\t{{.ConnectionRate}}"
-          + "\t{{.NetIO}}\t{{.RequestRate}}";
-
   private Stats() {}
 
   /// Asks the daemon and builds the tables.
   @FunctionalInterface
   private interface Screen {
-    List<Listing<?>> from(TypedClient client, List<String> names) throws IOException;
+    List<Listing<?>> from(EngineClient client, List<String> names) throws IOException;
   }
 
   public static Leaf service() {
@@ -64,7 +56,7 @@ public final class Stats {
         .calls(showing(Stats::ofService));
   }
 
-  private static List<Listing<?>> ofService(TypedClient client, List<String> names)
+  private static List<Listing<?>> ofService(EngineClient client, List<String> names)
       throws IOException {
     StatsResponse answer = ask(client, Query.of("/skein/v1/services", names.getFirst()));
     return List.of(tasks().addAll(answer.getTasksList()), services(answer));
@@ -79,12 +71,12 @@ public final class Stats {
   }
 
   /// The tasks of these services, or else of all nodes.
-  private static List<Listing<?>> ofTasks(TypedClient client, List<String> services)
+  private static List<Listing<?>> ofTasks(EngineClient client, List<String> services)
       throws IOException {
     List<Query> sources = new ArrayList<>();
     services.forEach(service -> sources.add(Query.of("/skein/v1/services", service)));
     if (services.isEmpty()) {
-      for (String id : client.untyped().names("/nodes", "ID").keySet()) {
+      for (String id : client.names("/nodes", "ID").keySet()) {
         sources.add(Query.of("/skein/v1/nodes", id));
       }
     }
@@ -104,12 +96,12 @@ public final class Stats {
         .calls(showing(Stats::ofNode));
   }
 
-  private static List<Listing<?>> ofNode(TypedClient client, List<String> names)
+  private static List<Listing<?>> ofNode(EngineClient client, List<String> names)
       throws IOException {
     if (names.isEmpty()) {
       return List.of(nodes(ask(client, Query.of("/skein/v1"))));
     }
-    String id = NodeLookup.id(client.untyped(), names.getFirst());
+    String id = NodeLookup.id(client, names.getFirst());
     StatsResponse answer = ask(client, Query.of("/skein/v1/nodes", id));
     return List.of(nodes(answer), tasks().addAll(answer.getTasksList()));
   }
@@ -121,14 +113,14 @@ public final class Stats {
         .calls(showing(Stats::ofCluster));
   }
 
-  private static List<Listing<?>> ofCluster(TypedClient client, List<String> none)
+  private static List<Listing<?>> ofCluster(EngineClient client, List<String> none)
       throws IOException {
     StatsResponse answer = ask(client, Query.of("/skein/v1"));
     return List.of(nodes(answer), services(answer));
   }
 
-  private static StatsResponse ask(TypedClient client, Query of) throws IOException {
-    return client.get(of.path("/stats").toString(), StatsResponse.getDefaultInstance());
+  private static StatsResponse ask(EngineClient client, Query of) throws IOException {
+    return client.get(of.path("/stats"), StatsResponse.getDefaultInstance());
   }
 
   /// A custom format prints only the first table, as a template fits one kind of row.
@@ -141,7 +133,7 @@ public final class Stats {
         context.interrupts().arm();
       }
       do {
-        List<Listing<?>> shown = screen.from(new TypedClient(client), arguments.positional());
+        List<Listing<?>> shown = screen.from(client, arguments.positional());
         StringJoiner text = new StringJoiner("\n", live ? "\u001b[H\u001b[J" : "", "");
         (plain ? shown : shown.subList(0, 1)).forEach(each -> text.add(each.render(format, false)));
         context.out().print(text);
@@ -152,22 +144,22 @@ public final class Stats {
   }
 
   private static Listing<TaskSample> tasks() {
-    return new Listing<TaskSample>(TASKS, "ID")
+    return new Listing<TaskSample>("ID")
         .field("ID", TaskSample::getTaskId)
-        .field("Name", TaskSample::getName)
-        .field("Node", TaskSample::getHostname)
-        .field("CPUPerc", "CPU %", reported((used, _) -> cpu(used.getNanoCpus(), 1)))
-        .field(
+        .column("Name", TaskSample::getName)
+        .column("Node", TaskSample::getHostname)
+        .column("CPUPerc", "CPU %", reported((used, _) -> cpu(used.getNanoCpus(), 1)))
+        .column(
             "MemUsage",
             "MEM USAGE / LIMIT",
             reported((used, has) -> pair(used.getMemoryBytes(), has.getMemoryBytes())))
-        .field("MemPerc", "MEM %", reported((used, has) -> memory(used.getMemoryBytes(), has)))
-        .field(
+        .column("MemPerc", "MEM %", reported((used, has) -> memory(used.getMemoryBytes(), has)))
+        .column(
             "BlockIO",
             BLOCK_IO,
             reported(
                 (used, _) -> pair(used.getReadBytesPerSecond(), used.getWrittenBytesPerSecond())))
-        .field("PIDs", reported((used, _) -> Integer.toString(used.getProcesses())));
+        .column("PIDs", reported((used, _) -> Integer.toString(used.getProcesses())));
   }
 
   /// A cell that needs a recent report of the task.
@@ -177,25 +169,25 @@ public final class Stats {
   }
 
   private static Listing<?> nodes(StatsResponse answer) {
-    return new Listing<NodeSample>(NODES, "ID")
+    return new Listing<NodeSample>("ID")
         .field("ID", NodeSample::getNodeId)
-        .field("Name", "NODE", NodeSample::getHostname)
-        .field("Tasks", NodeSample::getRunningTasks)
-        .field(
+        .column("Name", "NODE", NodeSample::getHostname)
+        .column("Tasks", NodeSample::getRunningTasks)
+        .column(
             "CPUPerc",
             "CPU %",
             measured((used, has) -> cpu(used.getNanoCpus(), has.getNanoCpus() / NANOS_PER_CPU)))
-        .field(
+        .column(
             "MemUsage",
             "MEM USAGE / TOTAL",
             measured((used, has) -> pair(used.getMemoryBytes(), has.getMemoryBytes())))
-        .field("MemPerc", "MEM %", measured((used, has) -> memory(used.getMemoryBytes(), has)))
-        .field(
+        .column("MemPerc", "MEM %", measured((used, has) -> memory(used.getMemoryBytes(), has)))
+        .column(
             "NetIO",
             NET_IO,
             measured(
                 (used, _) -> pair(used.getReceivedBytesPerSecond(), used.getSentBytesPerSecond())))
-        .field(
+        .column(
             "BlockIO",
             BLOCK_IO,
             measured(
@@ -210,22 +202,22 @@ public final class Stats {
   }
 
   private static Listing<?> services(StatsResponse answer) {
-    return new Listing<ServiceSample>(SERVICES, "ID")
+    return new Listing<ServiceSample>("ID")
         .field("ID", ServiceSample::getServiceId)
-        .field("Name", "SERVICE", ServiceSample::getName)
-        .field("Tasks", ServiceSample::getRunningTasks)
-        .field("CPUs", service -> decimal(service.getNanoCpus() / NANOS_PER_CPU))
-        .field("Memory", service -> Human.bytes(service.getMemoryBytes()))
-        .field("Connections", ofMesh(traffic -> Long.toString(traffic.getOpen())))
-        .field(
+        .column("Name", "SERVICE", ServiceSample::getName)
+        .column("Tasks", ServiceSample::getRunningTasks)
+        .column("CPUs", service -> decimal(service.getNanoCpus() / NANOS_PER_CPU))
+        .column("Memory", service -> Human.bytes(service.getMemoryBytes()))
+        .column("Connections", ofMesh(traffic -> Long.toString(traffic.getOpen())))
+        .column(
             "ConnectionRate",
             "CONNECTIONS PER SECOND",
             ofMesh(traffic -> decimal(traffic.getConnectionsPerSecond())))
-        .field(
+        .column(
             "NetIO",
             NET_IO,
             ofMesh(sum -> pair(sum.getReceivedBytesPerSecond(), sum.getSentBytesPerSecond())))
-        .field(
+        .column(
             "RequestRate",
             "REQUESTS PER SECOND",
             ofMesh(traffic -> decimal(traffic.getRequestsPerSecond())))

@@ -2,7 +2,6 @@ package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -24,9 +23,8 @@ public final class LostVolumes {
   public static int restore(
       CommandContext context, Arguments arguments, EngineClient client, String repository)
       throws IOException {
-    var typed = new TypedClient(client);
     var earlier = VolumeJobList.newBuilder();
-    typed.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
+    client.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
         .filter(status -> status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE)
         .filter(status -> !JobWords.hasEnded(status))
         .forEach(earlier::addJobs);
@@ -36,7 +34,7 @@ public final class LostVolumes {
     }
     var members = client.names("/nodes", "ID").keySet();
     var lost =
-        typed
+        client
             .get("/skein/v1/volumes", ClusterVolumeList.getDefaultInstance())
             .getVolumesList()
             .stream()

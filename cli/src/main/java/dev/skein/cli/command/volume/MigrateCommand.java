@@ -2,7 +2,6 @@ package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
@@ -10,8 +9,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.Quantity;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.MigrateTaskRequest;
@@ -45,16 +43,14 @@ public final class MigrateCommand {
 
   private static int migrate(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    if (arguments.texts("to").contains("")) {
-      throw new UsageException("the value of --to is empty");
-    }
+    arguments.refuseEmpty("to");
     var request =
         MigrateTaskRequest.newBuilder()
             .setTo(arguments.text("to", ""))
             .setCold(arguments.is("cold"))
             .setDryRun(arguments.is("dry-run"));
     arguments.all("rate", Long.class).forEach(request::setBytesPerSecond);
-    var task = Query.of("/skein/v1/tasks", ForEachArgument.requireName(arguments.argument(0)));
+    var task = Query.of("/skein/v1/tasks", arguments.name(0));
     var begun = VolumeBackupCommands.post(client, task.path("/migrate"), request.build());
     if (!request.getDryRun() && !begun.hasReplacement()) {
       return JobProgress.follow(context, arguments, begun);
@@ -79,11 +75,14 @@ public final class MigrateCommand {
       context.println(arguments.is("dry-run") ? "Would replace " + what + "." : begun.getTaskId());
       return ExitCode.SUCCESS;
     }
-    context.interrupts().arm();
+
     var target = Query.of("/tasks", begun.getTaskId()).toString();
+    var poller =
+        Poller.armed(context, WAIT_NANOS, () -> client.get(target, Task.getDefaultInstance()));
+    var isInterrupted = context.interrupts().await(WAIT_NANOS);
     // The leader gives a replacement up after ten minutes.
-    while (!context.interrupts().await(WAIT_NANOS)) {
-      var task = new TypedClient(client).get(target, Task.getDefaultInstance());
+    while (!isInterrupted && poller.next()) {
+      var task = poller.answer();
       if (!TaskStates.isLive(task)) {
         var err = task.getStatus().getErr();
         throw new FailureException(

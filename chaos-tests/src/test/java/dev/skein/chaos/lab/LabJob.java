@@ -1,7 +1,6 @@
 package dev.skein.chaos.lab;
 
 import com.google.protobuf.Message;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobList;

@@ -1,7 +1,6 @@
 package dev.skein.cli.dev;
 
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.model.RealTime;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;

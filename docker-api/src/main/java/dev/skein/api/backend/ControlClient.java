@@ -3,6 +3,7 @@ package dev.skein.api.backend;
 import static dev.skein.api.http.ApiException.unavailable;
 
 import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Client;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.ControlGrpc.ControlBlockingV2Stub;
 import dev.skein.proto.v1.Filter;
@@ -13,22 +14,19 @@ import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.UpgradesGrpc;
-import dev.skein.proto.v1.UsageRecordsGrpc;
 import io.grpc.Channel;
-import io.grpc.Context;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.AbstractStub;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /// Calls the control API: only on a manager, and with a deadline except for streams. Blocks the
 /// request's virtual thread. Thread-safe.
 public final class ControlClient {
-  private static final long RETRY_PAUSE_MS = 200;
+  private static final Duration RETRY_PAUSE = Duration.ofMillis(200);
 
   private final ControlBlockingV2Stub stub;
   private final LocalNode node;
@@ -66,17 +64,8 @@ public final class ControlClient {
   ///
   /// @return false if another leader would not help, or if the client has gone
   public boolean awaitRetry(Status end) throws InterruptedException {
-    if (end.getCode() != Status.Code.UNAVAILABLE && end.getCode() != Status.Code.CANCELLED) {
-      return false;
-    }
-    var gone = new CountDownLatch(1);
-    Context.CancellationListener listener = _ -> gone.countDown();
-    Context.current().addListener(listener, Runnable::run);
-    try {
-      return !gone.await(RETRY_PAUSE_MS, TimeUnit.MILLISECONDS);
-    } finally {
-      Context.current().removeListener(listener);
-    }
+    return (end.getCode() == Status.Code.UNAVAILABLE || end.getCode() == Status.Code.CANCELLED)
+        && !Client.leavesWithin(RETRY_PAUSE);
   }
 
   /// As [#call()], for upgrades.
@@ -87,11 +76,6 @@ public final class ControlClient {
   /// As [#call()], for the records of images.
   public ImageRecordsGrpc.ImageRecordsBlockingV2Stub images() {
     return call(ImageRecordsGrpc::newBlockingV2Stub);
-  }
-
-  /// As [#call()], for the history of usage.
-  public UsageRecordsGrpc.UsageRecordsBlockingV2Stub usage() {
-    return call(UsageRecordsGrpc::newBlockingV2Stub);
   }
 
   /// One object by its id, name or unique prefix.

@@ -20,6 +20,9 @@ public record Host(String operatingSystem, String kernelVersion, int processors)
         case String other -> other;
       };
 
+  /// The platform as Docker's clients write it: `linux/amd64`.
+  public static final String PLATFORM = OS + "/" + ARCHITECTURE;
+
   private static final Path OS_RELEASE = Path.of("/etc/os-release");
   private static final String PRETTY_NAME = "PRETTY_NAME=";
 

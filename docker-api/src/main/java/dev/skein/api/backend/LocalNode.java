@@ -15,9 +15,13 @@ import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Watch;
 import io.grpc.Channel;
+import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +44,24 @@ public interface LocalNode {
   /// Watches the [#replica]; see [dev.skein.state.ClusterStore#watch]. Null unless this node is a
   /// manager.
   @Nullable Watch watchReplica(Runnable changed);
+
+  /// Waits until a condition on the [#replica] holds, and returns false if the deadline comes
+  /// first.
+  default boolean awaitReplica(Deadline deadline, BooleanSupplier condition)
+      throws InterruptedException {
+    var changed = new Semaphore(0);
+    try (var _ = condition.getAsBoolean() ? null : watchReplica(changed::release)) {
+      while (!condition.getAsBoolean()) {
+        if (deadline.isExpired()) {
+          return false;
+        }
+        // An entry that changes no object advances the index, but wakes no watch.
+        var _ = changed.tryAcquire(10, TimeUnit.MILLISECONDS);
+        var _ = changed.drainPermits();
+      }
+      return true;
+    }
+  }
 
   /// The role of a user of the API. Whoever can open the socket or has a client certificate is an
   /// admin.

@@ -1,6 +1,7 @@
 package dev.skein.api.http;
 
 import java.util.Map;
+import java.util.function.Supplier;
 
 /// An error answer: an HTTP status and a message for the user. The message names the problem, the
 /// offending value and the remedy, and holds no secrets.
@@ -43,6 +44,15 @@ public final class ApiException extends RuntimeException {
   /// 400: the request is invalid.
   public static ApiException badRequest(String message) {
     return new ApiException(400, message);
+  }
+
+  /// Returns what `parser` reads from a request. Its [IllegalArgumentException] becomes a 400.
+  public static <T> T parsed(Supplier<T> parser) {
+    try {
+      return parser.get();
+    } catch (IllegalArgumentException e) {
+      throw badRequest(String.valueOf(e.getMessage()));
+    }
   }
 
   /// 401: the request shows no valid token.

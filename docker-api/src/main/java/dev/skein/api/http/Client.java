@@ -11,8 +11,11 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 
 /// The other end of a connection, as the kernel or its certificate names it. Nothing in a request
 /// changes it.
@@ -48,6 +51,18 @@ public record Client(String user, String from, Trust trust) {
   /// Closes the connection of the request that this thread answers. Any thread may run it.
   public static Runnable hangUp() {
     return HANG_UP.get();
+  }
+
+  /// Waits, and returns true as soon as the request that this thread answers is cancelled.
+  public static boolean leavesWithin(Duration wait) throws InterruptedException {
+    var gone = new CountDownLatch(1);
+    Context.CancellationListener listener = _ -> gone.countDown();
+    Context.current().addListener(listener, Runnable::run);
+    try {
+      return gone.await(wait.toNanos(), TimeUnit.NANOSECONDS);
+    } finally {
+      Context.current().removeListener(listener);
+    }
   }
 
   /// What limits count as one client: an IPv6 client has a whole /64.

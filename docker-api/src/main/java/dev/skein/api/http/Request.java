@@ -21,14 +21,12 @@ import org.jspecify.annotations.Nullable;
 
 /// A complete request. Immutable.
 ///
-/// @param path without the version prefix
 /// @param isVersioned whether the path had a version prefix
 /// @param parameters the route's path parameters by name, decoded
 /// @param query values by name; only the first of each counts
 /// @param registryAuth the header `X-Registry-Auth`, or ""; a secret
 public record Request(
     String method,
-    String path,
     ApiVersion version,
     boolean isVersioned,
     String userAgent,

@@ -52,7 +52,6 @@ public final class Router implements Responder {
             .handle(
                 new Request(
                     method,
-                    path,
                     version,
                     versioned.matches(),
                     head.header("User-Agent"),

@@ -5,10 +5,10 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.http.ApiException;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.Options;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.time.Instant;
 import java.util.List;
 
 /// Converts messages to the API's JSON and back, driven by their descriptors; the rules are at the
@@ -77,6 +77,6 @@ public final class ProtoJson {
 
   /// RFC 3339 in UTC, with as many fraction digits as needed.
   public static String rfc3339(Timestamp time) {
-    return Instant.ofEpochSecond(time.getSeconds(), time.getNanos()).toString();
+    return Times.instant(time).toString();
   }
 }

@@ -14,6 +14,7 @@ import com.google.protobuf.Timestamp;
 import com.google.protobuf.UnknownFieldSet;
 import dev.skein.api.http.ApiException;
 import dev.skein.model.LetterCase;
+import dev.skein.model.Times;
 import java.math.BigInteger;
 import java.time.DateTimeException;
 import java.time.OffsetDateTime;
@@ -26,7 +27,6 @@ final class ProtoJsonReader {
   /// No 64-bit integer has more digits; parsing longer ones would take quadratic time.
   private static final Pattern INTEGER = Pattern.compile("-?[0-9]{1,20}");
 
-  private static final BigInteger NANOS_PER_SECOND = BigInteger.valueOf(1_000_000_000);
   private static final int MAX_SHOWN_CHARS = 64;
 
   /// Protobuf reserves this field number, so no message has it.
@@ -174,7 +174,7 @@ final class ProtoJsonReader {
       return timestamp(value, path);
     }
     if (type.equals(Duration.getDescriptor())) {
-      return duration(value, path);
+      return Times.proto(java.time.Duration.ofNanos(integer(value, path, 63, true)));
     }
     var nested = builder.newBuilderForField(field);
     var elements = MessageShape.elements(type);
@@ -277,23 +277,10 @@ final class ProtoJsonReader {
 
   private static Timestamp timestamp(JsonElement value, String path) {
     try {
-      var instant = OffsetDateTime.parse(string(value, path)).toInstant();
-      return Timestamp.newBuilder()
-          .setSeconds(instant.getEpochSecond())
-          .setNanos(instant.getNano())
-          .build();
+      return Times.timestamp(OffsetDateTime.parse(string(value, path)).toInstant());
     } catch (DateTimeException e) {
       throw expected("a time as in 2006-01-02T15:04:05Z", value, path);
     }
-  }
-
-  private static Duration duration(JsonElement value, String path) {
-    var nanos =
-        BigInteger.valueOf(integer(value, path, 63, true)).divideAndRemainder(NANOS_PER_SECOND);
-    return Duration.newBuilder()
-        .setSeconds(nanos[0].longValue())
-        .setNanos(nanos[1].intValue())
-        .build();
   }
 
   private static ApiException expected(String what, JsonElement value, String path) {

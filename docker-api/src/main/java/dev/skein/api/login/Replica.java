@@ -14,7 +14,6 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -93,15 +92,8 @@ final class Replica {
           ? null
           : Failures.message(e.getStatus());
     }
-    var changed = new Semaphore(0);
-    try (var _ = state().index() < index ? node.watchReplica(changed::release) : null) {
-      while (state().index() < index) {
-        if (deadline.isExpired()) {
-          return "it lags behind the leader";
-        }
-        // An entry that changes no object wakes no watch.
-        var _ = changed.tryAcquire(10, TimeUnit.MILLISECONDS);
-      }
+    if (!node.awaitReplica(deadline, () -> state().index() >= index)) {
+      return "it lags behind the leader";
     }
     provenAt = askedAt;
     return null;

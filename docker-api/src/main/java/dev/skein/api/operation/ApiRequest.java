@@ -2,6 +2,7 @@ package dev.skein.api.operation;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
@@ -14,10 +15,13 @@ import com.google.protobuf.Timestamp;
 import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Request;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.model.GoDuration;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.Version;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -111,6 +115,11 @@ public final class ApiRequest<Q extends Message> {
     return http.query(declared(name));
   }
 
+  /// Returns a query parameter, or `otherwise` if the parameter is absent or empty.
+  public String query(String name, String otherwise) {
+    return requireNonNullElse(query(name), otherwise);
+  }
+
   /// All values of a query parameter, also empty ones.
   public List<String> values(String name) {
     return http.query().getOrDefault(declared(name), List.of());
@@ -199,6 +208,24 @@ public final class ApiRequest<Q extends Message> {
       throw badRequest("invalid '" + name + "' value '" + text + "', expected a number");
     }
     return text == null ? null : Integer.valueOf(text);
+  }
+
+  /// Returns a whole number from 0 on; null if the parameter is absent.
+  public @Nullable Integer count(String name) {
+    var count = integer(name);
+    if (count != null && count < 0) {
+      throw badRequest("invalid '" + name + "' value '" + count + "', expected 0 or more");
+    }
+    return count;
+  }
+
+  /// Returns a duration in Go's format, which may have days; empty if the parameter is absent.
+  public Optional<Duration> duration(String name) {
+    try {
+      return Optional.ofNullable(query(name)).map(GoDuration::parseWithDays).map(Duration::ofNanos);
+    } catch (IllegalArgumentException e) {
+      throw badRequest(name + ": " + e.getMessage());
+    }
   }
 
   /// Unix seconds with an optional fraction; null if absent.

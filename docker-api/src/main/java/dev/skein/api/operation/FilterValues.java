@@ -1,7 +1,6 @@
 package dev.skein.api.operation;
 
-import static dev.skein.api.http.ApiException.badRequest;
-
+import dev.skein.api.http.ApiException;
 import dev.skein.model.FilterValue;
 import dev.skein.proto.v1.Filter;
 import java.time.Instant;
@@ -31,10 +30,6 @@ public final class FilterValues {
 
   /// The value of `until`: a time, or an age before now.
   public static Instant moment(String text, Instant now) {
-    try {
-      return FilterValue.until(text, now);
-    } catch (IllegalArgumentException e) {
-      throw badRequest(String.valueOf(e.getMessage()));
-    }
+    return ApiException.parsed(() -> FilterValue.until(text, now));
   }
 }

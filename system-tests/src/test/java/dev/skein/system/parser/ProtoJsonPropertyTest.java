@@ -47,7 +47,6 @@ class ProtoJsonPropertyTest extends ParserProperties {
     var request =
         new Request(
             "POST",
-            "/",
             ApiVersion.MAX,
             false,
             "",

@@ -11,6 +11,7 @@ import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.ServiceNames;
 import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Client;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
@@ -38,15 +39,12 @@ import dev.skein.proto.v1.CreatedContainer;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.PrunedContainers;
 import dev.skein.proto.v1.UpdatedContainer;
-import io.grpc.Context;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// `/containers`: this node's containers, both those of tasks and one-off ones.
@@ -128,13 +126,13 @@ public record ContainerRoutes(
   private CreatedContainer create(ApiRequest<ContainerConfig> request)
       throws StatusException, InterruptedException {
     var platform = request.query("platform");
-    if (platform != null && !platform.equals(Host.OS + "/" + Host.ARCHITECTURE)) {
+    if (platform != null && !platform.equals(Host.PLATFORM)) {
       throw ApiException.badRequest("the platform " + platform + " is not this node's");
     }
     var config = request.body();
     ImageRoutes.unpackStored(node, config.getImage());
     var id = containers.newId();
-    var name = requireNonNullElse(request.query("name"), names.next() + "-" + id.substring(0, 4));
+    var name = request.query("name", names.next() + "-" + id.substring(0, 4));
     containers
         .call()
         .create(
@@ -147,7 +145,7 @@ public record ContainerRoutes(
   }
 
   private void rename(ApiRequest<?> request) throws StatusException {
-    var name = slashed(requireNonNullElse(request.query("name"), ""));
+    var name = slashed(request.query("name", ""));
     containers
         .call()
         .rename(ContainerRename.newBuilder().setRef(request.parameter("id")).setName(name).build());
@@ -183,7 +181,7 @@ public record ContainerRoutes(
     var signal =
         ContainerSignal.newBuilder()
             .setRef(request.parameter("id"))
-            .setSignal(requireNonNullElse(request.query("signal"), ""));
+            .setSignal(request.query("signal", ""));
     Optional.ofNullable(request.integer("t")).ifPresent(signal::setSeconds);
     return signal.build();
   }
@@ -229,7 +227,7 @@ public record ContainerRoutes(
   }
 
   private Response.Body await(ApiRequest<?> request) throws StatusException, InterruptedException {
-    var condition = requireNonNullElse(request.query("condition"), "not-running");
+    var condition = request.query("condition", "not-running");
     var states =
         containers
             .call()
@@ -277,8 +275,6 @@ public record ContainerRoutes(
     var once = request.query("stream") != null && !request.flag("stream");
     var memory = node.description().getResources().getMemoryBytes();
     return sink -> {
-      var gone = new CountDownLatch(1);
-      Context.current().addListener(_ -> gone.countDown(), Runnable::run);
       var before = ContainerStats.getDefaultInstance();
       for (var now = sample(container); now != null; now = sample(container)) {
         // The use of the processor takes two samples.
@@ -290,7 +286,7 @@ public record ContainerRoutes(
           }
         }
         before = now;
-        if (gone.await(STATS_PERIOD.toNanos(), TimeUnit.NANOSECONDS)) {
+        if (Client.leavesWithin(STATS_PERIOD)) {
           return;
         }
       }

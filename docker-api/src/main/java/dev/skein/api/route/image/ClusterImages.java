@@ -42,7 +42,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -56,9 +55,6 @@ public final class ClusterImages {
   private static final Duration COPY_PATIENCE = Duration.ofSeconds(60);
 
   private static final Duration REPLICA_PATIENCE = Duration.ofSeconds(10);
-
-  /// An entry of the log that changes nothing advances the index, but wakes no watch.
-  private static final long LOOK_MILLISECONDS = 100;
 
   private final ControlClient control;
   private final LocalNode node;
@@ -132,20 +128,12 @@ public final class ClusterImages {
     return state;
   }
 
-  /// The first state that passes, or the one at the end of the time.
+  /// Returns the replica once it passes, or at the end of the time.
   private ClusterState await(Duration patience, Predicate<ClusterState> passes)
       throws InterruptedException {
-    var changed = new Semaphore(0);
     var deadline = Deadline.after(patience.toNanos(), TimeUnit.NANOSECONDS);
-    try (var _ = node.watchReplica(changed::release)) {
-      var state = replica();
-      while (!passes.test(state) && !deadline.isExpired()) {
-        var _ = changed.tryAcquire(LOOK_MILLISECONDS, TimeUnit.MILLISECONDS);
-        var _ = changed.drainPermits();
-        state = replica();
-      }
-      return state;
-    }
+    var _ = node.awaitReplica(deadline, () -> passes.test(replica()));
+    return replica();
   }
 
   /// The image with a name, a digest or the beginning of one. Null if the cluster has none, and on

@@ -3,7 +3,6 @@ package dev.skein.api.route.image;
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.operation.Access.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
-import static java.util.Objects.requireNonNullElse;
 
 import dev.skein.api.backend.ByteStreams;
 import dev.skein.api.backend.Host;
@@ -94,15 +93,8 @@ record ImageArchiveRoutes(LocalNode node, ClusterImages cluster) {
     }
     var tags =
         request.query("repo") == null ? List.<String>of() : List.of(target(request).familiar());
-    ImageImport settings;
-    try {
-      settings =
-          new ImageImport(
-              requireNonNullElse(request.query("platform"), Host.OS + "/" + Host.ARCHITECTURE),
-              request.values("changes"));
-    } catch (IllegalArgumentException e) {
-      throw badRequest(String.valueOf(e.getMessage()));
-    }
+    var platform = request.query("platform", Host.PLATFORM);
+    var settings = ApiException.parsed(() -> new ImageImport(platform, request.values("changes")));
     try (var files = body()) {
       var image = settings.of(files).withTags(tags);
       var _ = keep(image);
@@ -132,7 +124,7 @@ record ImageArchiveRoutes(LocalNode node, ClusterImages cluster) {
 
   private static ImageName target(ApiRequest<?> request) {
     var tag = request.query("tag");
-    var name = requireNonNullElse(request.query("repo"), "") + (tag == null ? "" : ":" + tag);
+    var name = request.query("repo", "") + (tag == null ? "" : ":" + tag);
     if (!ImageName.isValid(name) || name.contains("@")) {
       throw badRequest("\"%.600s\" is not a valid repository/tag".formatted(name));
     }

@@ -134,13 +134,11 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
         all.values().stream()
             .sorted(Comparator.comparingLong(ImageInfo::getCreated).reversed())
             .toList();
-    try {
-      return sorted.stream()
-          .filter(ImageFilter.of(request.filters(), sorted, clock.instant()))
-          .toList();
-    } catch (IllegalArgumentException e) {
-      throw ApiException.badRequest(String.valueOf(e.getMessage()));
-    }
+    return ApiException.parsed(
+        () ->
+            sorted.stream()
+                .filter(ImageFilter.of(request.filters(), sorted, clock.instant()))
+                .toList());
   }
 
   /// A node's image with the names that it has in the cluster.
@@ -294,9 +292,10 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
       throw ApiException.badRequest("fromImage is missing: name the image to pull");
     }
     var platform = request.query("platform");
-    var own = Host.OS + "/" + Host.ARCHITECTURE;
-    if (platform != null && !platform.equals(Host.OS) && !platform.startsWith(own)) {
-      throw ApiException.badRequest("this node pulls images for " + own + ", not for " + platform);
+
+    if (platform != null && !platform.equals(Host.OS) && !platform.startsWith(Host.PLATFORM)) {
+      throw ApiException.badRequest(
+          "this node pulls images for " + Host.PLATFORM + ", not for " + platform);
     }
     var tag = request.query("tag");
     return tag == null

@@ -17,6 +17,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
+import dev.skein.model.FilterValue;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.CreateObjectRequest;
@@ -104,14 +105,7 @@ public record NetworkRoutes(
     return dangling.stream()
         .flatMap(filter -> filter.getValuesList().stream())
         .allMatch(
-            value ->
-                switch (value) {
-                  case "true", "1" -> unused;
-                  case "false", "0" -> !unused;
-                  default ->
-                      throw badRequest(
-                          "invalid filter 'dangling=" + value + "': use true or false");
-                });
+            value -> ApiException.parsed(() -> FilterValue.isTrue("dangling", value)) == unused);
   }
 
   /// They belong to the node, so only admins see them.

@@ -8,7 +8,6 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.model.GoDuration;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CapacityGrpc;
 import dev.skein.proto.v1.CapacityGrpc.CapacityBlockingV2Stub;
@@ -16,12 +15,9 @@ import dev.skein.proto.v1.CapacityQuery;
 import dev.skein.proto.v1.CapacityReport;
 import dev.skein.proto.v1.Consolidation;
 import dev.skein.proto.v1.ConsolidationQuery;
-import io.grpc.Status;
 import io.grpc.StatusException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /// `/skein/v1/capacity` and `/skein/v1/consolidation`: advice and plans from the history of usage.
@@ -32,35 +28,32 @@ public record CapacityRoutes(ControlClient control) {
   /// A plan may wait for nodes and for other plans.
   private static final int ANSWER_SECONDS = 50;
 
-  private interface Call<T> {
-    T on(CapacityBlockingV2Stub leader) throws StatusException;
-  }
-
   public List<Operation<?, ?>> operations() {
-    return List.of(
+    return Operation.needNewLeader(
+        "can't plan by usage: update skein on all managers",
         operation("GET /skein/v1/capacity?service&range&minHistory", "capacity.report", VIEW)
             .answers(CapacityReport.class, this::report),
         operation("GET " + PLAN, "capacity.plan", VIEW)
-            .answers(Consolidation.class, request -> call(leader -> leader.plan(plan(request)))),
+            .answers(Consolidation.class, request -> leader().plan(plan(request))),
         operation("POST " + PLAN + "&maxMoves", "capacity.consolidate", ADMIN)
             .answers(Consolidation.class, this::consolidate));
   }
 
   private CapacityReport report(ApiRequest<?> request) throws StatusException {
     var query = history(request).addAllServices(request.values("service")).build();
-    return call(leader -> leader.report(query));
+    return leader().report(query);
   }
 
   private Consolidation consolidate(ApiRequest<?> request) throws StatusException {
     var maxMoves = Objects.requireNonNullElse(request.integer("maxMoves"), 0);
     var query = plan(request).toBuilder().setMaxMoves(maxMoves).build();
-    var begun = call(leader -> leader.consolidate(query));
+    var begun = leader().consolidate(query);
     request.answerAt(begun.getIndex());
     return begun;
   }
 
   private static ConsolidationQuery plan(ApiRequest<?> request) {
-    var load = Objects.requireNonNullElse(request.query("loadFactor"), "1");
+    var load = request.query("loadFactor", "1");
     if (!load.matches("\\d{1,9}(\\.\\d{1,20})?") || Double.parseDouble(load) == 0) {
       throw ApiException.badRequest("loadFactor: " + load + " is no number above 0, such as 1.5");
     }
@@ -74,33 +67,14 @@ public record CapacityRoutes(ControlClient control) {
 
   private static CapacityQuery.Builder history(ApiRequest<?> request) {
     var query = CapacityQuery.newBuilder();
-    duration(request, "range").map(Times::proto).ifPresent(query::setRange);
-    duration(request, "minHistory").map(Times::proto).ifPresent(query::setMinHistory);
+    request.duration("range").map(Times::proto).ifPresent(query::setRange);
+    request.duration("minHistory").map(Times::proto).ifPresent(query::setMinHistory);
     return query;
   }
 
-  private static Optional<Duration> duration(ApiRequest<?> request, String name) {
-    try {
-      return Optional.ofNullable(request.query(name))
-          .map(text -> Duration.ofNanos(GoDuration.parseWithDays(text)));
-    } catch (IllegalArgumentException e) {
-      throw ApiException.badRequest(name + ": " + e.getMessage());
-    }
-  }
-
-  private <T> T call(Call<T> call) throws StatusException {
-    var leader = control.call(CapacityGrpc::newBlockingV2Stub);
-    try {
-      return call.on(leader.withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS));
-    } catch (StatusException failure) {
-      throw failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED
-          ? failure
-          : Status.UNIMPLEMENTED
-              .withDescription(
-                  "the leader runs an older version, which can't plan by usage: update skein on"
-                      + " all managers")
-              .withCause(failure)
-              .asException();
-    }
+  private CapacityBlockingV2Stub leader() {
+    return control
+        .call(CapacityGrpc::newBlockingV2Stub)
+        .withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS);
   }
 }

@@ -7,16 +7,14 @@ import static dev.skein.api.operation.Operation.operation;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.ObjectHandlers;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
 import dev.skein.api.operation.Warned;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
-import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreatedObject;
-import dev.skein.proto.v1.ObjectKind;
-import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateWarnings;
 import dev.skein.state.Kind;
@@ -27,41 +25,25 @@ import java.util.List;
 public record ConfigRoutes(ControlClient control, Kind<Config> kind) {
   public List<Operation<?, ?>> operations() {
     var path = " /" + kind + "s";
+    var objects = new ObjectHandlers<>(control, kind);
     return List.of(
         operation("GET" + path + "?filters", kind + ".list", VIEW)
-            .answers(Reply.list(Config.class), this::list),
+            .answers(Reply.list(Config.class), objects::list),
         operation("POST" + path + "/create", kind + ".create", DEPLOY)
             .takes(ConfigSpec.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
-            .answers(Reply.created(CreatedObject.class), this::create),
+            .answers(
+                Reply.created(CreatedObject.class),
+                request ->
+                    objects.create(request, Config.newBuilder().setSpec(request.body()).build())),
         operation("GET" + path + "/{id}", kind + ".inspect", VIEW)
-            .answers(Config.class, this::inspect),
+            .answers(Config.class, objects::inspect),
         operation("POST" + path + "/{id}/update?version", kind + ".update", DEPLOY)
             .takes(ConfigSpec.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
             .answers(Reply.view(UpdateWarnings.class), this::update),
         operation("DELETE" + path + "/{id}", kind + ".remove", DEPLOY)
-            .answersEmpty(204, this::remove));
-  }
-
-  private List<Config> list(ApiRequest<?> request) throws StatusException, InterruptedException {
-    var found = control.list(ObjectKind.forNumber(kind.number()), request.filters(), false);
-    request.answerAt(found.getIndex());
-    return found.getObjectsList().stream().map(kind::in).toList();
-  }
-
-  private Config inspect(ApiRequest<?> request) throws StatusException {
-    var found = control.get(ObjectKind.forNumber(kind.number()), request.parameter("id"));
-    request.answerAt(found.getIndex());
-    return kind.in(found.getObject());
-  }
-
-  private CreatedObject create(ApiRequest<ConfigSpec> request) throws StatusException {
-    var config = Config.newBuilder().setSpec(request.body());
-    var asked = CreateObjectRequest.newBuilder().setObject(kind.wrap(config.build()));
-    var created = control.call().createObject(asked.build());
-    request.answerAt(created.getIndex());
-    return CreatedObject.newBuilder().setId(created.getId()).build();
+            .answersEmpty(204, objects::remove));
   }
 
   private Response update(ApiRequest<ConfigSpec> request) throws StatusException {
@@ -75,13 +57,5 @@ public record ConfigRoutes(ControlClient control, Kind<Config> kind) {
             .setObject(kind.wrap(config.build()));
     var updated = control.call().updateObject(asked.build());
     return Warned.of(updated.getWarningsList()).at(updated.getVersion().getIndex());
-  }
-
-  private void remove(ApiRequest<?> request) throws StatusException {
-    var removal =
-        RemoveObjectRequest.newBuilder()
-            .setKindValue(kind.number())
-            .setRef(request.parameter("id"));
-    request.answerAt(control.call().removeObject(removal.build()).getIndex());
   }
 }

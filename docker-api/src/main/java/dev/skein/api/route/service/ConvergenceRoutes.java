@@ -1,6 +1,5 @@
 package dev.skein.api.route.service;
 
-import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
@@ -13,7 +12,6 @@ import dev.skein.proto.v1.ServiceConvergence;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /// `/skein/v1/services/{id}/convergence`. It answers 501 while the leader is too old.
 public record ConvergenceRoutes(ControlClient control) {
@@ -28,22 +26,14 @@ public record ConvergenceRoutes(ControlClient control) {
 
   private ServiceConvergence convergence(ApiRequest<?> request) throws StatusException {
     var asked = ConvergenceRequest.newBuilder().setRef(request.parameter("id"));
-    var observedMs = count(request, "observedMs");
+    var observedMs = request.count("observedMs");
     if (observedMs != null) {
       asked.setObserved(Times.proto(Duration.ofMillis(observedMs)));
     }
-    var afterRun = count(request, "afterRun");
+    var afterRun = request.count("afterRun");
     if (afterRun != null) {
       asked.setAfterRun(afterRun);
     }
     return control.call().getConvergence(asked.setRollback(request.flag("rollback")).build());
-  }
-
-  private static @Nullable Integer count(ApiRequest<?> request, String name) {
-    var count = request.integer(name);
-    if (count != null && count < 0) {
-      throw badRequest("invalid '" + name + "' value '" + count + "', expected 0 or more");
-    }
-    return count;
   }
 }

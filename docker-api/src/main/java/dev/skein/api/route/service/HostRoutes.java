@@ -9,48 +9,27 @@ import dev.skein.proto.v1.ListRoutesRequest;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteRoot;
 import dev.skein.proto.v1.RouteRootRequest;
-import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
 
 /// `/skein/v1/routes`: the services' routes by host name, and the cluster's authority for them.
 public record HostRoutes(ControlClient control) {
   public List<Operation<?, ?>> operations() {
-    return List.of(
+    return Operation.needNewLeader(
+        "has no routes: update skein on all managers",
         operation("GET /skein/v1/routes", "route.list", VIEW).answers(RouteList.class, _ -> list()),
         operation("GET /skein/v1/routes/ca", "route.ca", VIEW)
-            .answers(RouteRoot.class, _ -> root()));
+            .answers(
+                RouteRoot.class,
+                _ -> control.call().getRouteRoot(RouteRootRequest.getDefaultInstance())));
   }
 
   private RouteList list() throws StatusException, InterruptedException {
-    try {
-      var pages = control.call().listRoutes(ListRoutesRequest.getDefaultInstance());
-      var all = RouteList.newBuilder();
-      for (var page = pages.read(); page != null; page = pages.read()) {
-        all.mergeFrom(page);
-      }
-      return all.build();
-    } catch (StatusException failure) {
-      throw explained(failure);
+    var pages = control.call().listRoutes(ListRoutesRequest.getDefaultInstance());
+    var all = RouteList.newBuilder();
+    for (var page = pages.read(); page != null; page = pages.read()) {
+      all.mergeFrom(page);
     }
-  }
-
-  private RouteRoot root() throws StatusException {
-    try {
-      return control.call().getRouteRoot(RouteRootRequest.getDefaultInstance());
-    } catch (StatusException failure) {
-      throw explained(failure);
-    }
-  }
-
-  private static StatusException explained(StatusException failure) {
-    return failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED
-        ? failure
-        : Status.UNIMPLEMENTED
-            .withDescription(
-                "the leader runs an older version, which has no routes: update skein on all"
-                    + " managers")
-            .withCause(failure)
-            .asException();
+    return all.build();
   }
 }

@@ -10,7 +10,6 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Audit;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.route.image.ProcessImage;
-import dev.skein.proto.v1.ControlGrpc.ControlBlockingV2Stub;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -24,24 +23,18 @@ import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.StackStatus;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.StopStartResponse;
-import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// `/skein/v1/stacks`: stacks with their revisions.
 public record StackRoutes(ControlClient control) {
   public List<Operation<?, ?>> operations() {
+    return Stream.concat(ofRevisions().stream(), ofTasks().stream()).toList();
+  }
+
+  private List<Operation<?, ?>> ofTasks() {
     return List.of(
-        operation("GET /skein/v1/stacks", "stack.list", VIEW)
-            .answers(
-                StackList.class,
-                _ -> call(stub -> stub.listStacks(ListStacksRequest.getDefaultInstance()))),
-        operation("POST /skein/v1/stacks/{name}/deploy", "stack.deploy", DEPLOY)
-            .takes(DeployStackRequest.class)
-            .answers(DeployStackResponse.class, this::deploy),
-        operation("POST /skein/v1/stacks/{name}/rollback", "stack.rollback", DEPLOY)
-            .takes(RollbackStackRequest.class)
-            .answers(DeployStackResponse.class, this::rollback),
         stopStart("POST /skein/v1/stacks/{name}/stop", "stack.stop"),
         stopStart("POST /skein/v1/stacks/{name}/start", "stack.start"),
         stopStart("POST /skein/v1/services/{id}/stop", "service.stop"),
@@ -51,17 +44,32 @@ public record StackRoutes(ControlClient control) {
             .answers(RunStatus.class, this::run),
         operation("POST /skein/v1/runs/{id}/renew?start", "run.renew", DEPLOY)
             .audited(Audit.NEVER)
-            .answers(RunStatus.class, this::renew),
+            .answers(RunStatus.class, this::renew));
+  }
+
+  private List<Operation<?, ?>> ofRevisions() {
+    return Operation.needNewLeader(
+        "has no stack objects: update skein on all managers, or use \"docker stack\"",
+        operation("GET /skein/v1/stacks", "stack.list", VIEW)
+            .answers(
+                StackList.class,
+                _ -> control.call().listStacks(ListStacksRequest.getDefaultInstance())),
+        operation("POST /skein/v1/stacks/{name}/deploy", "stack.deploy", DEPLOY)
+            .takes(DeployStackRequest.class)
+            .answers(DeployStackResponse.class, this::deploy),
+        operation("POST /skein/v1/stacks/{name}/rollback", "stack.rollback", DEPLOY)
+            .takes(RollbackStackRequest.class)
+            .answers(DeployStackResponse.class, this::rollback),
         operation("GET /skein/v1/stacks/{name}/status?revision", "stack.status", VIEW)
             .answers(StackStatus.class, this::status),
         operation("GET /skein/v1/stacks/{name}/history", "stack.history", VIEW)
             .answers(
                 StackHistory.class,
-                request -> call(stub -> stub.getStackHistory(named(request).build()))),
+                request -> control.call().getStackHistory(named(request).build())),
         operation("DELETE /skein/v1/stacks/{name}", "stack.remove", DEPLOY)
             .answers(
                 DeployStackResponse.class,
-                request -> change(request, stub -> stub.removeStack(named(request).build()))));
+                request -> indexed(request, control.call().removeStack(named(request).build()))));
   }
 
   private DeployStackResponse deploy(ApiRequest<DeployStackRequest> request)
@@ -70,13 +78,13 @@ public record StackRoutes(ControlClient control) {
     for (var service : asked.getContentBuilder().getServicesBuilderList()) {
       service.setSpec(ProcessImage.normalized(service.getSpec()));
     }
-    return change(request, stub -> stub.deployStack(asked.build()));
+    return indexed(request, control.call().deployStack(asked.build()));
   }
 
   private DeployStackResponse rollback(ApiRequest<RollbackStackRequest> request)
       throws StatusException {
     var asked = request.body().toBuilder().setName(name(request, request.body().getName()));
-    return change(request, stub -> stub.rollbackStack(asked.build()));
+    return indexed(request, control.call().rollbackStack(asked.build()));
   }
 
   private Operation<?, ?> stopStart(String route, String name) {
@@ -113,12 +121,9 @@ public record StackRoutes(ControlClient control) {
   }
 
   private StackStatus status(ApiRequest<?> request) throws StatusException {
-    var revision = request.integer("revision");
-    if (revision != null && revision < 0) {
-      throw badRequest("invalid 'revision' value '" + revision + "', expected 0 or more");
-    }
+    var revision = request.count("revision");
     var asked = named(request).setRevision(revision == null ? 0 : revision);
-    return call(stub -> stub.getStackStatus(asked.build()));
+    return control.call().getStackStatus(asked.build());
   }
 
   private static StackRequest.Builder named(ApiRequest<?> request) {
@@ -133,31 +138,8 @@ public record StackRoutes(ControlClient control) {
     return name;
   }
 
-  @FunctionalInterface
-  private interface Call<T> {
-    T on(ControlBlockingV2Stub stub) throws StatusException;
-  }
-
-  private DeployStackResponse change(ApiRequest<?> request, Call<DeployStackResponse> call)
-      throws StatusException {
-    var answer = call(call);
+  private static DeployStackResponse indexed(ApiRequest<?> request, DeployStackResponse answer) {
     request.answerAt(answer.getIndex());
     return answer;
-  }
-
-  private <T> T call(Call<T> call) throws StatusException {
-    try {
-      return call.on(control.call());
-    } catch (StatusException failure) {
-      if (failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
-        throw failure;
-      }
-      throw Status.UNIMPLEMENTED
-          .withDescription(
-              "the leader runs an older version, which has no stack objects: update skein on all"
-                  + " managers, or use \"docker stack\"")
-          .withCause(failure)
-          .asException();
-    }
   }
 }

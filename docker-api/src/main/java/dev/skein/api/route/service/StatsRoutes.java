@@ -7,17 +7,15 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.model.GoDuration;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.StatsRequest;
 import dev.skein.proto.v1.StatsResponse;
 import dev.skein.proto.v1.UsageHistory;
 import dev.skein.proto.v1.UsageQuery;
-import io.grpc.Status;
+import dev.skein.proto.v1.UsageRecordsGrpc;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 
 /// `/skein/v1/…/stats`: present resource use, as nodes have reported it to the leader.
 /// `/skein/v1/usage` has its history.
@@ -32,7 +30,8 @@ public record StatsRoutes(ControlClient control) {
         operation("GET /skein/v1/nodes/{id}/stats", "node.stats", VIEW)
             .answers(StatsResponse.class, request -> of(ObjectKind.OBJECT_KIND_NODE, request)),
         operation("GET /skein/v1/usage?range&service&stack&node", "swarm.usage", VIEW)
-            .answers(UsageHistory.class, this::usage));
+            .answers(UsageHistory.class, this::usage)
+            .needsNewLeader("keeps no history of usage: update skein on all managers"));
   }
 
   private UsageHistory usage(ApiRequest<?> request) throws StatusException {
@@ -53,30 +52,14 @@ public record StatsRoutes(ControlClient control) {
     if (named > 1) {
       throw ApiException.badRequest("name only one service, stack or node");
     }
-    try {
-      return control.usage().read(asked.build());
-    } catch (StatusException failure) {
-      throw failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED
-          ? failure
-          : Status.UNIMPLEMENTED
-              .withDescription(
-                  "the leader runs an older version, which keeps no history of usage: update"
-                      + " skein on all managers")
-              .withCause(failure)
-              .asException();
-    }
+    return control.call(UsageRecordsGrpc::newBlockingV2Stub).read(asked.build());
   }
 
   private static int rangeSeconds(ApiRequest<?> request) {
-    var text = Objects.requireNonNullElse(request.query("range"), "1h");
-    Duration range;
-    try {
-      range = Duration.ofNanos(GoDuration.parseWithDays(text));
-    } catch (IllegalArgumentException e) {
-      throw ApiException.badRequest("range: " + e.getMessage());
-    }
+    var range = request.duration("range").orElse(Duration.ofHours(1));
     if (range.compareTo(Duration.ofMinutes(5)) < 0 || range.compareTo(Duration.ofDays(35)) > 0) {
-      throw ApiException.badRequest("range: " + text + " is not between 5m and 35d");
+      throw ApiException.badRequest(
+          "range: " + request.query("range") + " is not between 5m and 35d");
     }
     return (int) range.toSeconds();
   }

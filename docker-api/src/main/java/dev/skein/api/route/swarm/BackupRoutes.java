@@ -148,12 +148,8 @@ public record BackupRoutes(ControlClient control, LocalNode node, InstantSource 
 
   private Response.Body recover(ApiRequest<RestoreRequest> request) {
     checkWait(request.body());
-    try {
-      // The lines name the URL, so it must not hold a password.
-      var _ = RepositoryPlace.parse(request.body().getSource().getUrl());
-    } catch (IllegalArgumentException e) {
-      throw badRequest(String.valueOf(e.getMessage()));
-    }
+    // The lines name the URL, so it must not hold a password.
+    var _ = ApiException.parsed(() -> RepositoryPlace.parse(request.body().getSource().getUrl()));
     return reporting(
         lines -> BackupProgress.newBuilder().setNodeId(node.recover(request.body(), lines)));
   }

@@ -6,7 +6,6 @@ import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
-import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.proto.v1.BindQuery;
@@ -21,10 +20,8 @@ import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.RecoverVolumeRequest;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobQuery;
-import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 /// `/skein/v1/volumes` and `/skein/v1/volume-jobs`: the volumes of all nodes, their moves, and the
@@ -34,7 +31,8 @@ public record ClusterVolumeRoutes(ControlClient control) {
   private static final int PATIENCE_MINUTES = 12;
 
   public List<Operation<?, ?>> operations() {
-    return List.of(
+    return Operation.needNewLeader(
+        "does not know the nodes' volumes: update skein on all managers",
         operation("GET /skein/v1/volumes?name&node", "volume.list-cluster", VIEW)
             .answers(ClusterVolumeList.class, this::list),
         operation("POST /skein/v1/volumes/{name}/move", "volume.move", ADMIN)
@@ -45,13 +43,11 @@ public record ClusterVolumeRoutes(ControlClient control) {
             .answers(VolumeJobList.class, this::migrate),
         operation("GET /skein/v1/volume-jobs", "volume-job.list", VIEW)
             .answers(
-                VolumeJobList.class,
-                _ -> call(leader -> leader.listJobs(VolumeJobQuery.getDefaultInstance()))),
+                VolumeJobList.class, _ -> leader().listJobs(VolumeJobQuery.getDefaultInstance())),
         operation("GET /skein/v1/volume-jobs/{id}", "volume-job.inspect", VIEW)
-            .answers(VolumeJobList.class, request -> call(leader -> leader.listJobs(job(request)))),
+            .answers(VolumeJobList.class, request -> leader().listJobs(job(request))),
         operation("POST /skein/v1/volume-jobs/{id}/cancel", "volume-job.cancel", ADMIN)
-            .answers(
-                VolumeJobList.class, request -> call(leader -> leader.cancelJob(job(request)))),
+            .answers(VolumeJobList.class, request -> leader().cancelJob(job(request))),
         operation("POST /skein/v1/stacks/{name}/binds", "stack.binds", DEPLOY)
             .takes(BindQuery.class)
             .answers(BindReport.class, this::binds),
@@ -67,24 +63,24 @@ public record ClusterVolumeRoutes(ControlClient control) {
   private ClusterVolumeList list(ApiRequest<?> request) throws StatusException {
     var query =
         ClusterVolumeQuery.newBuilder()
-            .setName(Objects.requireNonNullElse(request.query("name"), ""))
-            .setNode(Objects.requireNonNullElse(request.query("node"), ""));
-    return call(leader -> leader.list(query.build()));
+            .setName(request.query("name", ""))
+            .setNode(request.query("node", ""));
+    return leader().list(query.build());
   }
 
   private VolumeJobList move(ApiRequest<MoveVolumeRequest> request) throws StatusException {
     var asked = request.body().toBuilder().setName(request.parameter("name")).build();
-    return call(leader -> patient(leader).move(asked));
+    return patientLeader().move(asked);
   }
 
   private VolumeJobList migrate(ApiRequest<MigrateTaskRequest> request) throws StatusException {
     var asked = request.body().toBuilder().setTask(request.parameter("id")).build();
-    return call(leader -> patient(leader).migrate(asked));
+    return patientLeader().migrate(asked);
   }
 
   private BindReport binds(ApiRequest<BindQuery> request) throws StatusException {
     var asked = request.body().toBuilder().setName(request.parameter("name")).build();
-    return call(leader -> patient(leader).queryBinds(asked));
+    return patientLeader().queryBinds(asked);
   }
 
   private void discard(ApiRequest<?> request) throws StatusException {
@@ -92,7 +88,7 @@ public record ClusterVolumeRoutes(ControlClient control) {
         DiscardVolumeRequest.newBuilder()
             .setNode(request.parameter("node"))
             .setId(request.parameter("id"));
-    var _ = call(leader -> patient(leader).discard(asked.build()));
+    var _ = patientLeader().discard(asked.build());
   }
 
   private void recover(ApiRequest<?> request) throws StatusException {
@@ -100,34 +96,19 @@ public record ClusterVolumeRoutes(ControlClient control) {
         RecoverVolumeRequest.newBuilder()
             .setNode(request.parameter("node"))
             .setId(request.parameter("id"))
-            .setName(Objects.requireNonNullElse(request.query("name"), ""));
-    var _ = call(leader -> patient(leader).recover(asked.build()));
+            .setName(request.query("name", ""));
+    var _ = patientLeader().recover(asked.build());
   }
 
   private static VolumeJobQuery job(ApiRequest<?> request) {
     return VolumeJobQuery.newBuilder().setId(request.parameter("id")).build();
   }
 
-  private static ClusterVolumesBlockingV2Stub patient(ClusterVolumesBlockingV2Stub leader) {
-    return leader.withDeadlineAfter(PATIENCE_MINUTES, TimeUnit.MINUTES);
+  private ClusterVolumesBlockingV2Stub leader() {
+    return control.call(ClusterVolumesGrpc::newBlockingV2Stub);
   }
 
-  @FunctionalInterface
-  private interface Call<A> {
-    A on(ClusterVolumesBlockingV2Stub leader) throws StatusException;
-  }
-
-  private <A> A call(Call<A> call) throws StatusException {
-    try {
-      return call.on(control.call(ClusterVolumesGrpc::newBlockingV2Stub));
-    } catch (StatusException failure) {
-      if (failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
-        throw failure;
-      }
-      throw new ApiException(
-          501,
-          "the leader runs an older version, which does not know the nodes' volumes: update skein"
-              + " on all managers");
-    }
+  private ClusterVolumesBlockingV2Stub patientLeader() {
+    return leader().withDeadlineAfter(PATIENCE_MINUTES, TimeUnit.MINUTES);
   }
 }

@@ -6,12 +6,12 @@ import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.ObjectHandlers;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
 import dev.skein.proto.v1.BackupVolumeRequest;
 import dev.skein.proto.v1.ForgetSnapshotRequest;
 import dev.skein.proto.v1.ObjectKind;
-import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RepositorySpec;
 import dev.skein.proto.v1.RestoreVolumeRequest;
@@ -26,7 +26,6 @@ import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.state.Kinds;
 import io.grpc.StatusException;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 /// `/skein/v1/repositories`, and the backups and restores of volumes.
@@ -39,14 +38,15 @@ public record VolumeBackupRoutes(ControlClient control) {
   private static final int CHECK_MINUTES = 62;
 
   public List<Operation<?, ?>> operations() {
+    var repositories = new ObjectHandlers<>(control, Kinds.REPOSITORY);
     return List.of(
         operation("GET /skein/v1/repositories?filters", "repository.list", VIEW)
-            .answers(Reply.list(Repository.class), this::list),
+            .answers(Reply.list(Repository.class), repositories::list),
         operation("POST /skein/v1/repositories?unchecked", "repository.create", ADMIN)
             .takes(RepositorySpec.class)
             .answers(Reply.created(SavedRepository.class), request -> save(request, "")),
         operation("GET /skein/v1/repositories/{id}", "repository.inspect", VIEW)
-            .answers(Repository.class, this::inspect),
+            .answers(Repository.class, repositories::inspect),
         operation(
                 "POST /skein/v1/repositories/{id}/update?version&unchecked",
                 "repository.update",
@@ -54,7 +54,7 @@ public record VolumeBackupRoutes(ControlClient control) {
             .takes(RepositorySpec.class)
             .answers(SavedRepository.class, request -> save(request, request.parameter("id"))),
         operation("DELETE /skein/v1/repositories/{id}", "repository.remove", ADMIN)
-            .answersEmpty(204, this::remove),
+            .answersEmpty(204, repositories::remove),
         operation("POST /skein/v1/volumes/{name}/backup", "volume.backup", ADMIN)
             .takes(BackupVolumeRequest.class)
             .answers(VolumeJobList.class, this::backup),
@@ -68,19 +68,6 @@ public record VolumeBackupRoutes(ControlClient control) {
         operation("POST /skein/v1/volumes/restore", "volume.restore", ADMIN)
             .takes(RestoreVolumeRequest.class)
             .answers(VolumeJobList.class, request -> leader().restore(request.body())));
-  }
-
-  private List<Repository> list(ApiRequest<?> request)
-      throws StatusException, InterruptedException {
-    var found = control.list(KIND, request.filters(), false);
-    request.answerAt(found.getIndex());
-    return found.getObjectsList().stream().map(Kinds.REPOSITORY::in).toList();
-  }
-
-  private Repository inspect(ApiRequest<?> request) throws StatusException {
-    var found = control.get(KIND, request.parameter("id"));
-    request.answerAt(found.getIndex());
-    return found.getObject().getRepository();
   }
 
   /// Without a version, it replaces any.
@@ -107,11 +94,6 @@ public record VolumeBackupRoutes(ControlClient control) {
         .checkRepository(SnapshotQuery.newBuilder().setRepository(name).build());
   }
 
-  private void remove(ApiRequest<?> request) throws StatusException {
-    var removal = RemoveObjectRequest.newBuilder().setKind(KIND).setRef(request.parameter("id"));
-    request.answerAt(control.call().removeObject(removal.build()).getIndex());
-  }
-
   private VolumeJobList backup(ApiRequest<BackupVolumeRequest> request) throws StatusException {
     return leader().backup(request.body().toBuilder().setName(request.parameter("name")).build());
   }
@@ -119,8 +101,8 @@ public record VolumeBackupRoutes(ControlClient control) {
   private SnapshotList snapshots(ApiRequest<?> request) throws StatusException {
     var query =
         SnapshotQuery.newBuilder()
-            .setName(Objects.requireNonNullElse(request.query("name"), ""))
-            .setRepository(Objects.requireNonNullElse(request.query("repository"), ""));
+            .setName(request.query("name", ""))
+            .setRepository(request.query("repository", ""));
     return leader().listSnapshots(query.build());
   }
 

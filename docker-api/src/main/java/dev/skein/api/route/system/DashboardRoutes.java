@@ -12,7 +12,6 @@ import dev.skein.proto.v1.TokenKind;
 import dev.skein.proto.v1.TokensGrpc;
 import io.grpc.StatusException;
 import java.util.List;
-import java.util.Objects;
 
 /// `/skein/v1/dashboard/link`: makes a link that logs one browser in.
 public record DashboardRoutes(ControlClient client, Page page) {
@@ -35,7 +34,7 @@ public record DashboardRoutes(ControlClient client, Page page) {
     var wanted =
         CreateTokenRequest.newBuilder()
             .setKind(TokenKind.TOKEN_KIND_LINK)
-            .setUser(Objects.requireNonNullElse(request.query("user"), ""));
+            .setUser(request.query("user", ""));
     var link = leader.create(wanted.build());
     request.answerAt(link.getIndex());
     return DashboardLink.newBuilder()

@@ -8,6 +8,7 @@ import static dev.skein.api.operation.Operation.operation;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
+import dev.skein.api.http.Client;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
@@ -24,12 +25,11 @@ import io.grpc.Context;
 import io.grpc.StatusException;
 import io.grpc.stub.BlockingClientCall;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +41,7 @@ public record EventRoutes(ControlClient control, LocalNode node, InstantSource c
   private static final Timestamp LONG_PAST = Timestamp.newBuilder().setSeconds(1).build();
   private static final Pattern INDEX = Pattern.compile("[0-9]{1,18}");
 
-  private static final long LOOK_AGAIN_MS = 200;
+  private static final Duration LOOK_AGAIN = Duration.ofMillis(200);
 
   public List<Operation<?, ?>> operations() {
     return List.of(
@@ -142,11 +142,10 @@ public record EventRoutes(ControlClient control, LocalNode node, InstantSource c
   ///
   /// @return false if the client goes or the stream's end time passes first
   private boolean awaitManager(@Nullable Timestamp until) throws InterruptedException {
-    var gone = new CountDownLatch(1);
-    Context.current().addListener(context -> gone.countDown(), Runnable::run);
+
     while (!node.info().getControlAvailable()) {
       var isOver = until != null && !clock.instant().isBefore(Times.instant(until));
-      if (isOver || gone.await(LOOK_AGAIN_MS, TimeUnit.MILLISECONDS)) {
+      if (isOver || Client.leavesWithin(LOOK_AGAIN)) {
         return false;
       }
     }

@@ -7,7 +7,6 @@ import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Message;
 import dev.skein.api.backend.ControlClient;
-import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.Access;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Declaration;
@@ -28,7 +27,6 @@ import dev.skein.proto.v1.TaskRows;
 import dev.skein.proto.v1.ViewQuery;
 import dev.skein.proto.v1.ViewsGrpc;
 import dev.skein.proto.v1.ViewsGrpc.ViewsBlockingV2Stub;
-import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
 
@@ -45,7 +43,8 @@ public record ViewRoutes(ControlClient control) {
       List.of("name", "updated", "condition", "cpu", "memory");
 
   public List<Operation<?, ?>> operations() {
-    return List.of(
+    return Operation.needNewLeader(
+        "has no views: update skein on all managers",
         view("overview", "overview", VIEW, Overview.class, ViewsBlockingV2Stub::getOverview),
         view("stacks" + RATED, "stacks", VIEW, StackRows.class, ViewsBlockingV2Stub::listStacks),
         view("stacks/{name}", "stack", VIEW, StackView.class, ViewsBlockingV2Stub::getStack),
@@ -96,22 +95,8 @@ public record ViewRoutes(ControlClient control) {
         type,
         request -> {
           var query = query(request, declared.signature());
-          try {
-            return call.on(leader(), query);
-          } catch (StatusException failure) {
-            if (failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
-              throw failure;
-            }
-            throw new ApiException(
-                501,
-                "the leader runs an older version, which has no views: update skein on all"
-                    + " managers");
-          }
+          return call.on(control.call(ViewsGrpc::newBlockingV2Stub), query);
         });
-  }
-
-  private ViewsBlockingV2Stub leader() {
-    return control.call(ViewsGrpc::newBlockingV2Stub);
   }
 
   private static ViewQuery query(ApiRequest<?> request, Declaration.Signature declared) {

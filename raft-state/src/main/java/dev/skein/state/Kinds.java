@@ -97,12 +97,6 @@ public final class Kinds {
     return List.copyOf(all);
   }
 
-  /// The kind that has this message to itself, by its default instance.
-  @SuppressWarnings("unchecked") // The member is of this message.
-  public static <M extends Message> Kind<M> ofMessage(M none) {
-    return (Kind<M>) NUMBERED.get(member(none).getNumber() - 1);
-  }
-
   /// The kind with this number in [dev.skein.proto.v1.ObjectKind], or null.
   public static @Nullable Kind<?> of(int number) {
     return number < 1 || number > NUMBERED.size() ? null : NUMBERED.get(number - 1);

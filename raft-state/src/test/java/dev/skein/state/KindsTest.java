@@ -24,11 +24,11 @@ class KindsTest {
   }
 
   @Test
-  void aKindIsFoundByItsMessageAndReadsNameAndLabelsFromTheSpec() {
-    var kind = Kinds.ofMessage(Network.getDefaultInstance());
+  void aKindIsFoundByItsObjectAndReadsNameAndLabelsFromTheSpec() {
+    var kind = Kinds.NETWORK;
     var network = Network.newBuilder();
     network.getSpecBuilder().setName("back").putLabels("tier", "1");
-    assertThat(kind).isSameAs(Kinds.NETWORK);
+    assertThat(Kinds.of(kind.wrap(network.build()))).isSameAs(kind);
     assertThat(kind.name(network.build())).isEqualTo("back");
     assertThat(kind.labels(network.build())).isEqualTo(Map.of("tier", "1"));
     assertThat(kind.name(network.setPendingDelete(true).build())).isNull();

@@ -90,7 +90,7 @@ final class ApiRules {
     }
     var publisher = ClusterRoutes.publisher(state, spec.getRouting(), "");
     if (publisher != null && !api.getRoute().isEmpty()) {
-      throw invalid("%s: free it, or set --http-port and --https-port", publisher.reason());
+      throw invalid("%s: free it, or set --http-port and --https-port", publisher);
     }
   }
 }

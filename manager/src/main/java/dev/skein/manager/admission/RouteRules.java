@@ -87,7 +87,7 @@ final class RouteRules {
     for (var route : spec.getRoutesList()) {
       var rival = ClusterRoutes.rival(state, id, route);
       if (rival != null) {
-        throw invalid("%s", rival.reason());
+        throw invalid("%s", rival);
       }
     }
     var others = ClusterRoutes.ownerIds(state).stream().filter(each -> !each.equals(id)).count();
@@ -99,7 +99,7 @@ final class RouteRules {
       throw invalid(
           "%s: free it, or give routes other ports with \"skein swarm update --http-port N"
               + " --https-port N\"",
-          publisher.reason());
+          publisher);
     }
   }
 

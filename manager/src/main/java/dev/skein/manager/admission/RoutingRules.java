@@ -106,7 +106,7 @@ final class RoutingRules {
     }
     var publisher = ClusterRoutes.publisher(state, config, "");
     if (publisher != null) {
-      throw invalid("%s: choose another one", publisher.reason());
+      throw invalid("%s: choose another one", publisher);
     }
   }
 }

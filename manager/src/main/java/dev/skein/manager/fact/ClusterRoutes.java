@@ -26,11 +26,6 @@ public final class ClusterRoutes {
   /// A route with the service that has it.
   public record Entry(Service service, Route route) {}
 
-  /// A service that stands in the way of a route.
-  ///
-  /// @param reason for the user
-  public record Obstacle(Service service, String reason) {}
-
   public static List<Entry> all(ClusterState state) {
     var all = new ArrayList<Entry>();
     for (var service : owners(state, Claims.ROUTES)) {
@@ -78,21 +73,18 @@ public final class ClusterRoutes {
         || (value != null && (wanted.length == 1 || value.equals(wanted[1])));
   }
 
-  /// Another service that has the route, or serves its host with other TLS; null if there is none.
-  public static @Nullable Obstacle rival(ClusterState state, String serviceId, Route route) {
+  /// Describes the service that has the route, or serves its host with other TLS; null if none
+  /// does.
+  public static @Nullable String rival(ClusterState state, String serviceId, Route route) {
     if (route.getHost().equals(ClusterApi.settings(state).getRoute())
         || route.getHost().equals(ApiToken.SERVER_NAME)) {
-      return new Obstacle(
-          Service.getDefaultInstance(),
-          "host %s is already in use by the cluster's api-route".formatted(route.getHost()));
+      return "host %s is already in use by the cluster's api-route".formatted(route.getHost());
     }
     var ownerId = state.claims().get(Claims.route(route.getHost(), route.getPath()));
     var owner = ownerId == null || ownerId.equals(serviceId) ? null : state.service(ownerId);
     if (owner != null) {
-      return new Obstacle(
-          owner,
-          "route %s is already in use by service '%s' (%s)"
-              .formatted(Routes.address(route), owner.getSpec().getName(), owner.getId()));
+      return "route %s is already in use by service '%s' (%s)"
+          .formatted(Routes.address(route), owner.getSpec().getName(), owner.getId());
     }
     // The routes of a host agree, so one of them speaks for all.
     var other =
@@ -101,8 +93,7 @@ public final class ClusterRoutes {
             .findFirst()
             .map(state::service)
             .orElse(null);
-    var reason = other == null ? null : disagreement(route, other.getSpec());
-    return other == null || reason == null ? null : new Obstacle(other, reason);
+    return other == null ? null : disagreement(route, other.getSpec());
   }
 
   /// Why the route can't share its host with the routes of a spec; null if it can.
@@ -127,8 +118,8 @@ public final class ClusterRoutes {
         : "tls=" + RouteText.name(Routes.tls(route));
   }
 
-  /// Another service that publishes a port that routes need; null if there is none.
-  public static @Nullable Obstacle publisher(
+  /// Describes another service that publishes a port that routes need; null if there is none.
+  public static @Nullable String publisher(
       ClusterState state, RoutingConfig config, String serviceId) {
     for (var other : state.services().values()) {
       if (other.getPendingDelete() || other.getId().equals(serviceId)) {
@@ -138,10 +129,8 @@ public final class ClusterRoutes {
       ports.addAll(other.getEndpoint().getPortsList());
       for (var port : ports) {
         if (Routes.needs(config, port)) {
-          return new Obstacle(
-              other,
-              "routes need port %d, which is already in use by service '%s' (%s)"
-                  .formatted(port.getPublishedPort(), other.getSpec().getName(), other.getId()));
+          return "routes need port %d, which is already in use by service '%s' (%s)"
+              .formatted(port.getPublishedPort(), other.getSpec().getName(), other.getId());
         }
       }
     }
@@ -149,7 +138,7 @@ public final class ClusterRoutes {
   }
 
   /// What keeps a service from having the route now; null if nothing does.
-  public static @Nullable Obstacle obstacle(ClusterState state, String serviceId, Route route) {
+  public static @Nullable String obstacle(ClusterState state, String serviceId, Route route) {
     return isEmpty(state)
         ? publisher(state, config(state), serviceId)
         : rival(state, serviceId, route);

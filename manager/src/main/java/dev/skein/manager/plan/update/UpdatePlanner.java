@@ -248,7 +248,7 @@ public final class UpdatePlanner implements Planner {
           taken.add(route);
           lost =
               "; not all routes are restored: "
-                  + (obstacle == null ? address + " is in use" : obstacle.reason());
+                  + (obstacle == null ? address + " is in use" : obstacle);
         }
       }
       plan.update(

@@ -41,10 +41,6 @@ record MachineDirectory(Path path) {
   /// @param status a [VmStatus] in Base64
   record Note(int uid, String status, List<Disk> disks) {}
 
-  String id() {
-    return path.getFileName().toString();
-  }
-
   Path run() {
     return path.resolve("run");
   }

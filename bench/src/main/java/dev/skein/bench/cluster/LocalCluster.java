@@ -6,12 +6,12 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevCluster;
-import dev.skein.cli.dev.DevCluster.Check;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Awaiting.Condition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -142,14 +142,14 @@ public final class LocalCluster implements AutoCloseable {
   /// Waits until `check` holds.
   ///
   /// @throws IOException with `otherwise` if that takes too long
-  public static void await(String otherwise, Check check) throws IOException {
+  public static void await(String otherwise, Condition check) throws IOException {
     await(otherwise, LOOK_AGAIN_MS, check);
   }
 
   /// Like the other method, checking every `lookAgainMs` milliseconds.
-  public static void await(String otherwise, long lookAgainMs, Check check) throws IOException {
+  public static void await(String otherwise, long lookAgainMs, Condition check) throws IOException {
     var deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(WAIT_SECONDS);
-    while (!check.done()) {
+    while (!check.holds()) {
       if (System.nanoTime() - deadline > 0) {
         throw new IOException(otherwise);
       }

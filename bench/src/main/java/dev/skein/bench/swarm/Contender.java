@@ -127,9 +127,7 @@ final class Contender implements AutoCloseable {
 
   /// Cuts a node's link and kills it, so that nobody hears of its end.
   static void powerOff(DevNode node) throws IOException {
-    var command = new ArrayList<>(node.inside());
-    command.addAll(List.of("ip", "link", "set", "eth0", "down"));
-    SystemCommand.run(command);
+    SystemCommand.run(node.inside("ip", "link", "set", "eth0", "down"));
     node.signalAll("KILL");
   }
 

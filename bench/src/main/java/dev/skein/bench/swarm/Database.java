@@ -4,6 +4,7 @@ import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.process.IoRunnable;
 import dev.skein.worker.sandbox.Postgres;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,12 +23,6 @@ final class Database {
   private static final int MEGABYTES_PER_SCALE = 15;
 
   private static final Duration WARM_UP = Duration.ofSeconds(5);
-
-  /// Ends the server, and has it started again.
-  @FunctionalInterface
-  interface Outage {
-    void cause() throws IOException;
-  }
 
   private final Movers movers;
   private final Path sockets;
@@ -69,7 +64,9 @@ final class Database {
   }
 
   /// The seconds from the end of pgbench's connections until the server takes new ones.
-  double downtime(Outage outage) throws IOException, InterruptedException, ExecutionException {
+  ///
+  /// @param outage ends the server, and has it started again
+  double downtime(IoRunnable outage) throws IOException, InterruptedException, ExecutionException {
     var load = Movers.start(client("pgbench"), "postgres -n -c 4 -T 3600");
     try {
       if (load.waitFor(WARM_UP)) {
@@ -84,7 +81,7 @@ final class Database {
                 return (System.nanoTime() - start) / 1e9;
               });
       Thread.ofPlatform().daemon().start(down);
-      outage.cause();
+      outage.run();
       return down.get();
     } finally {
       load.destroy();

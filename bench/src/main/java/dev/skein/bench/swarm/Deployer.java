@@ -4,6 +4,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.process.IoRunnable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -18,11 +19,6 @@ import java.util.concurrent.CompletionException;
 /// @param program `docker`, or the `skein` script
 @RealTime
 record Deployer(String program, Contender swarm, Workstation workstation) {
-  /// Commands that a user types.
-  interface Commands {
-    void run() throws IOException;
-  }
-
   /// Milliseconds from the first command's start until the tasks run, and until the last returns.
   record Times(double running, double returned) {}
 
@@ -67,7 +63,7 @@ record Deployer(String program, Contender swarm, Workstation workstation) {
 
   /// Runs commands, and meanwhile asks the API until so many new tasks run. In both systems a task
   /// with a health check runs only once it is healthy.
-  Times time(Path project, int tasks, Commands commands) throws IOException {
+  Times time(Path project, int tasks, IoRunnable commands) throws IOException {
     var before = running(project);
     var begin = System.nanoTime();
     var returned = new CompletableFuture<Double>();

@@ -115,8 +115,7 @@ final class Movers {
     var from =
         transport == Transport.SSH ? ":" + files(volume) : "::data/volumes/" + volume + "/_data";
     var ssh = "ssh -F none -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -i ";
-    var rsync = new ArrayList<>(target.inside());
-    rsync.addAll(List.of("rsync", "-aHAX", "--numeric-ids"));
+    var rsync = new ArrayList<>(target.inside("rsync", "-aHAX", "--numeric-ids"));
     if (transport == Transport.SSH) {
       rsync.add("--rsh=" + ssh + directory.resolve("key"));
     }

@@ -5,11 +5,11 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Awaiting;
 import dev.skein.model.Networks;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -144,8 +144,9 @@ final class Replicas implements AutoCloseable {
   }
 
   /// Asks ever more rarely, so that asking costs little and the error stays near 3 %.
-  static double await(EngineClient client, long begin, DevCluster.Check check) throws IOException {
-    while (!check.done()) {
+  static double await(EngineClient client, long begin, Awaiting.Condition check)
+      throws IOException {
+    while (!check.holds()) {
       var waited = System.nanoTime() - begin;
       if (waited > LIMIT.toNanos()) {
         throw new IOException("the tasks do not get there: " + client.list("/tasks"));

@@ -7,6 +7,7 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.process.IoRunnable;
 import dev.skein.host.process.MemoryUse;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -161,7 +162,7 @@ public final class StackBench {
 
   private static double pushAndDeploy(Deployer deployer, String builder, Path project, String image)
       throws IOException {
-    Deployer.Commands commands =
+    IoRunnable commands =
         () -> {
           deployer.push(project, builder, image);
           deployer.deploy(project);

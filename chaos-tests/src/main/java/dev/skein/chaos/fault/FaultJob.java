@@ -72,7 +72,7 @@ public final class FaultJob {
     cluster.create(spec(name, fault, site));
     var job = new FaultJob(cluster, site.member(), name, site.lasts());
     try {
-      job.await("has begun", START_WITHIN, false);
+      job.await("has begun", START_WITHIN, _ -> job.awaitedTask(false));
       job.requireNoFailure();
     } catch (IOException e) {
       cluster.remove(name);
@@ -131,7 +131,7 @@ public final class FaultJob {
       cancel();
       return;
     }
-    await("is undone", END_WITHIN, true);
+    await("is undone", END_WITHIN, _ -> awaitedTask(true));
     requireNoFailure();
     cluster.remove(name);
   }
@@ -140,24 +140,18 @@ public final class FaultJob {
   private void cancel() throws IOException {
     var ids = tasks().stream().map(task -> Json.text(task, "ID")).toList();
     cluster.remove(name);
-    cluster.await(
-        new Condition(
-            "the fault carried by %s to %s is undone".formatted(name, node.name()),
-            at -> {
-              for (var id : ids) {
-                var state = state(at, id);
-                if (!OVER.contains(state)) {
-                  return Optional.of("its task is " + state);
-                }
-              }
-              return Optional.empty();
-            }),
-        END_WITHIN);
+    await("is undone", END_WITHIN, _ -> firstNotOver(ids));
   }
 
-  private static String state(Cluster cluster, String id) throws IOException {
-    var task = ApiException.unlessMissing(() -> cluster.object("/tasks/" + id));
-    return task.map(found -> Json.text(found, "Status.State")).orElse("remove");
+  private Optional<String> firstNotOver(List<String> ids) throws IOException {
+    for (var id : ids) {
+      var task = ApiException.unlessMissing(() -> cluster.object("/tasks/" + id));
+      var state = task.map(found -> Json.text(found, "Status.State")).orElse("remove");
+      if (!OVER.contains(state)) {
+        return Optional.of("its task is " + state);
+      }
+    }
+    return Optional.empty();
   }
 
   private List<JsonElement> tasks() throws IOException {
@@ -166,25 +160,25 @@ public final class FaultJob {
     return ApiException.unlessMissing(() -> cluster.list(query).asList()).orElse(List.of());
   }
 
-  private void await(String what, Duration within, boolean over) throws IOException {
-    cluster.await(
-        new Condition(
-            "the fault carried by %s to %s %s".formatted(name, node.name(), what),
-            at -> {
-              var tasks = tasks();
-              if (tasks.isEmpty() && !over) {
-                return Optional.of("there is no task");
-              }
-              for (var task : tasks) {
-                var state = Json.text(task, "Status.State");
-                if (!OVER.contains(state) && (over || !state.equals("running"))) {
-                  var why = Json.text(task, "Status.Err");
-                  return Optional.of("its task is %s %s".formatted(state, why).strip());
-                }
-              }
-              return Optional.empty();
-            }),
-        within);
+  private void await(String what, Duration within, Condition.Check check) throws IOException {
+    var goal = "the fault carried by %s to %s %s".formatted(name, node.name(), what);
+    cluster.await(new Condition(goal, check), within);
+  }
+
+  /// Describes a task that has not ended or, unless `over`, has not begun; empty if there is none.
+  private Optional<String> awaitedTask(boolean over) throws IOException {
+    var tasks = tasks();
+    if (tasks.isEmpty() && !over) {
+      return Optional.of("there is no task");
+    }
+    for (var task : tasks) {
+      var state = Json.text(task, "Status.State");
+      if (!OVER.contains(state) && (over || !state.equals("running"))) {
+        var why = Json.text(task, "Status.Err");
+        return Optional.of("its task is %s %s".formatted(state, why).strip());
+      }
+    }
+    return Optional.empty();
   }
 
   /// Throws the error of a failed task.

@@ -6,10 +6,10 @@ import com.google.gson.JsonObject;
 import dev.skein.chaos.workload.Manager;
 import dev.skein.chaos.workload.Manager.Question;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Awaiting;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -171,8 +171,9 @@ public interface Cluster {
   }
 
   /// Waits until `check` holds; `name` describes it in the error.
-  default void await(String name, Duration within, DevCluster.Check check) throws IOException {
+  default void await(String name, Duration within, Awaiting.Condition check) throws IOException {
     await(
-        new Condition(name, _ -> check.done() ? Optional.empty() : Optional.of("not yet")), within);
+        new Condition(name, _ -> check.holds() ? Optional.empty() : Optional.of("not yet")),
+        within);
   }
 }

@@ -5,6 +5,7 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 
 import dev.skein.host.libc.Libc;
+import dev.skein.host.process.IoRunnable;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -106,11 +107,7 @@ final class FramePort implements AutoCloseable {
     }
   }
 
-  private interface Preparation {
-    void run() throws IOException;
-  }
-
-  private FramePort prepared(Preparation preparation) throws IOException {
+  private FramePort prepared(IoRunnable preparation) throws IOException {
     try {
       preparation.run();
       return this;

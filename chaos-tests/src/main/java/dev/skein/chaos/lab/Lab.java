@@ -50,33 +50,26 @@ public class Lab implements Cluster {
     return new DevCluster(root, launcher, System::nanoTime, Interrupts.NONE);
   }
 
-  /// All nodes, managers first.
   @Override
   public List<LabNode> nodes() {
     return List.copyOf(nodes);
   }
 
-  /// The nodes that started as managers.
   @Override
   public List<LabNode> managers() {
     return nodes.stream().filter(LabNode::isManager).toList();
   }
 
-  /// The nodes that started as workers.
   @Override
   public List<LabNode> workers() {
     return nodes.stream().filter(node -> !node.isManager()).toList();
   }
 
-  /// Finds a node by name.
-  ///
-  /// @throws IllegalArgumentException if there is none
   @Override
   public LabNode node(String name) {
     return (LabNode) Cluster.super.node(name);
   }
 
-  /// The current leader, if it can be found in a few seconds.
   @Override
   public Optional<LabNode> findLeader() {
     var first = lastLeader;

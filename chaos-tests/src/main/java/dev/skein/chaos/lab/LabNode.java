@@ -7,6 +7,7 @@ import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.TaskProcesses;
+import dev.skein.host.process.IoRunnable;
 import dev.skein.node.swarm.TaskLeftovers;
 import java.io.IOException;
 import java.nio.channels.Channels;
@@ -14,7 +15,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -45,7 +45,6 @@ public final class LabNode implements Machine {
     return node.address();
   }
 
-  /// Whether the node started as a manager.
   @Override
   public boolean isManager() {
     return node.isManager();
@@ -112,7 +111,6 @@ public final class LabNode implements Machine {
     return DevCluster.answers(node);
   }
 
-  /// The processes of the node's tasks.
   @Override
   public List<Long> taskProcesses() throws IOException {
     return TaskProcesses.of(node.data());
@@ -155,16 +153,9 @@ public final class LabNode implements Machine {
     node.start(lab.launcher(this));
   }
 
-  /// An action on a node.
-  @FunctionalInterface
-  public interface Intervention {
-    /// Runs the action.
-    void run() throws IOException;
-  }
-
   /// Runs an action while the daemon is stopped and none of its threads is in a system call; at
   /// once if the daemon does not run.
-  public void whileHeld(Intervention intervention) throws IOException {
+  public void whileHeld(IoRunnable intervention) throws IOException {
     if (!isRunning()) {
       intervention.run();
       return;
@@ -188,12 +179,9 @@ public final class LabNode implements Machine {
     return node.isIsolated();
   }
 
-  /// A command that runs in the node's network.
   @Override
   public List<String> inside(String... words) {
-    var command = new ArrayList<>(node.inside());
-    command.addAll(List.of(words));
-    return command;
+    return node.inside(words);
   }
 
   /// Cuts the machine's power: everything dies, and data that was not fsynced is lost. The node

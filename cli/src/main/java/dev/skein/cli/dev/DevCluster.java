@@ -11,6 +11,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Interrupts;
+import dev.skein.host.process.Awaiting;
 import dev.skein.host.process.Programs;
 import dev.skein.model.Measure;
 import dev.skein.node.swarm.TaskLeftovers;
@@ -427,19 +428,12 @@ public final class DevCluster {
     }
   }
 
-  /// A condition to wait for.
-  @FunctionalInterface
-  public interface Check {
-    /// Whether it holds.
-    boolean done() throws IOException;
-  }
-
   /// Waits until `check` holds.
   ///
   /// @throws FailureException with `otherwise` after `seconds`, or on an interrupt
-  public void await(int seconds, String otherwise, Check check) throws IOException {
+  public void await(int seconds, String otherwise, Awaiting.Condition check) throws IOException {
     var deadline = nanoTime.getAsLong() + TimeUnit.SECONDS.toNanos(seconds);
-    while (!check.done()) {
+    while (!check.holds()) {
       if (nanoTime.getAsLong() > deadline) {
         throw new FailureException(otherwise);
       }

@@ -21,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A node of the local cluster: a directory with its daemon's files and, while it runs, the
@@ -100,9 +101,10 @@ public record DevNode(String name, String address, Path directory) {
     return directory.resolve("disk.img");
   }
 
-  /// The command prefix that runs a program in the node's network.
-  public List<String> inside() {
-    return isIsolated() ? Isolation.inside(isolation().namespace(name)) : List.of();
+  /// Returns a command that runs in the node's network; without words, its prefix.
+  public List<String> inside(String... words) {
+    List<String> prefix = isIsolated() ? Isolation.inside(isolation().namespace(name)) : List.of();
+    return Stream.concat(prefix.stream(), Stream.of(words)).toList();
   }
 
   /// Its network namespace, if it is isolated.

@@ -8,8 +8,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 
 /// An isolated node's own containerd. It runs in the node's network, so containers on the network
@@ -58,14 +56,13 @@ record NodeContainerd(DevNode node) {
       return;
     }
     Files.deleteIfExists(socket());
-    var command = new ArrayList<>(node.inside());
-    command.addAll(
-        List.of(
+    var command =
+        node.inside(
             Programs.require("containerd"),
             "--config=" + config(),
             "--root=" + process().directory().resolve("root"),
             "--state=" + state(),
-            "--address=" + socket()));
+            "--address=" + socket());
     process().start(command, Map.of());
     if (!Awaiting.until(START, () -> Files.exists(socket()) || !process().runs())
         || !process().runs()) {

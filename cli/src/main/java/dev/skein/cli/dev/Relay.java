@@ -1,6 +1,7 @@
 package dev.skein.cli.dev;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.IoRunnable;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -213,14 +214,8 @@ final class Relay {
     }
   }
 
-  /// Work for one client.
-  @FunctionalInterface
-  interface Work {
-    void run() throws IOException;
-  }
-
   /// Does the work on a thread of its own for as long as the server is open.
-  static void repeat(Channel server, Work work) {
+  static void repeat(Channel server, IoRunnable work) {
     Thread.startVirtualThread(
         () -> {
           while (server.isOpen()) {
@@ -229,7 +224,7 @@ final class Relay {
         });
   }
 
-  private static void spawn(Work work) {
+  private static void spawn(IoRunnable work) {
     Thread.startVirtualThread(() -> attempt(work));
   }
 
@@ -237,7 +232,7 @@ final class Relay {
     attempt(channel::close);
   }
 
-  private static void attempt(Work work) {
+  private static void attempt(IoRunnable work) {
     try {
       work.run();
     } catch (IOException e) {

@@ -6,6 +6,20 @@ import org.jspecify.annotations.Nullable;
 
 /// An open TCP connection or UDP session on a replica.
 public interface Session {
+  /// Attempts before a client is held for a moment. Bounds the work that one client causes at once.
+  int TRIES_PER_ROUND_MAX = 16;
+
+  /// The first and the longest wait between two rounds of attempts.
+  long PAUSE_FIRST_NANOS = 10_000_000;
+
+  long PAUSE_MAX_NANOS = 250_000_000;
+
+  /// How often the connection of a removed replica is checked, because its last bytes may still be
+  /// arriving. A slow client has 30 s for them.
+  long LAST_BYTES_NANOS = 500_000_000;
+
+  int LAST_BYTES_TURNS_MAX = 60;
+
   /// Leaves a removed replica. Any thread may call this; it returns at once.
   void evict(Replica replica);
 

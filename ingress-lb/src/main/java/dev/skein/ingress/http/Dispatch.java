@@ -22,19 +22,6 @@ import org.jspecify.annotations.Nullable;
 /// Only an exchange counts as open on a replica, so a drain never waits for an idle client. Any
 /// thread may call the methods of [Session].
 final class Dispatch implements Session {
-  /// Attempts before the request is held for a moment. Bounds the work that it causes at once.
-  private static final int TRIES_PER_ROUND_MAX = 16;
-
-  /// The first and the longest wait between two rounds of attempts.
-  private static final long PAUSE_FIRST_NANOS = 10_000_000;
-
-  private static final long PAUSE_MAX_NANOS = 250_000_000;
-
-  /// How often a slow client of a removed replica is checked; it has 30 s for the last bytes.
-  private static final long LAST_BYTES_NANOS = 500_000_000;
-
-  private static final int LAST_BYTES_TURNS_MAX = 60;
-
   final Target target;
   private final Exchange exchange;
   private final Connection connection;

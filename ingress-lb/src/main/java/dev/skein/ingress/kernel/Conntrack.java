@@ -3,6 +3,7 @@ package dev.skein.ingress.kernel;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.IoRunnable;
 import dev.skein.ingress.PortKey;
 import dev.skein.model.Ports;
 import dev.skein.proto.v1.Protocol;
@@ -116,7 +117,7 @@ record Conntrack(Namespace host) {
   }
 
   /// `conntrack` stops at a flow that ends while it deletes. The next attempt takes the rest.
-  static void pastEndedFlows(KernelJobs.Step deletion) throws IOException {
+  static void pastEndedFlows(IoRunnable deletion) throws IOException {
     for (int attempt = 1; ; attempt++) {
       try {
         deletion.run();

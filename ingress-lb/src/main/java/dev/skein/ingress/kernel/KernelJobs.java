@@ -1,5 +1,6 @@
 package dev.skein.ingress.kernel;
 
+import dev.skein.host.process.IoRunnable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
@@ -22,10 +23,6 @@ final class KernelJobs implements AutoCloseable {
   /// Large tables take long to read. The pause is then this many times as long, up to a maximum.
   private static final int PAUSE_PER_WORK = 10;
 
-  interface Step {
-    void run() throws IOException;
-  }
-
   private final LongSupplier nanoTime;
   private final Map<String, String> failures = new ConcurrentHashMap<>();
   private final ScheduledThreadPoolExecutor threads =
@@ -42,7 +39,7 @@ final class KernelJobs implements AutoCloseable {
   /// Runs a step on the caller's thread.
   ///
   /// @param what completes "the mesh can't …"
-  void attempt(String what, Step step) {
+  void attempt(String what, IoRunnable step) {
     try {
       step.run();
       if (failures.remove(what) != null) {
@@ -62,11 +59,11 @@ final class KernelJobs implements AutoCloseable {
   }
 
   /// Attempts a step again and again until [#close].
-  void repeat(String what, Step step, Duration pauseMin, Duration pauseMax) {
+  void repeat(String what, IoRunnable step, Duration pauseMin, Duration pauseMax) {
     threads.execute(() -> run(what, step, pauseMin, pauseMax));
   }
 
-  private void run(String what, Step step, Duration pauseMin, Duration pauseMax) {
+  private void run(String what, IoRunnable step, Duration pauseMin, Duration pauseMax) {
     long start = nanoTime.getAsLong();
     try {
       attempt(what, step);

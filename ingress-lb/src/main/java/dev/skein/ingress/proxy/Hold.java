@@ -1,19 +1,10 @@
 package dev.skein.ingress.proxy;
 
+import dev.skein.ingress.balance.Session;
 import java.util.concurrent.TimeUnit;
 
 /// One client's wait for a replica, between its rounds of attempts. Confined to its event loop.
-
 final class Hold {
-  /// Attempts before the client is held for a moment. Bounds the work that one client causes at
-  /// once.
-  static final int TRIES_PER_ROUND_MAX = 16;
-
-  /// The first and the longest wait between two rounds of attempts.
-  private static final long PAUSE_FIRST_NANOS = 10_000_000;
-
-  private static final long PAUSE_MAX_NANOS = 250_000_000;
-
   private final TcpListener listener;
   private final MeshLoop loop;
   private final Runnable retry;
@@ -37,7 +28,7 @@ final class Hold {
     if (!held && listener.tryHold(this)) {
       held = true;
       sinceNanos = now;
-      pauseNanos = PAUSE_FIRST_NANOS;
+      pauseNanos = Session.PAUSE_FIRST_NANOS;
     }
     long left = sinceNanos + listener.holdNanos() - now;
     if (!held || left <= 0 || listener.isClosed()) {
@@ -45,7 +36,7 @@ final class Hold {
       return false;
     }
     var _ = loop.io.schedule(retry, Math.min(pauseNanos, left), TimeUnit.NANOSECONDS);
-    pauseNanos = Math.min(pauseNanos * 2, PAUSE_MAX_NANOS);
+    pauseNanos = Math.min(pauseNanos * 2, Session.PAUSE_MAX_NANOS);
     return true;
   }
 

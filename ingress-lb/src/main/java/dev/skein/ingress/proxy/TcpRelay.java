@@ -19,13 +19,6 @@ import org.jspecify.annotations.Nullable;
 /// socket's receive window, and cost the mesh nothing. One event loop has both sockets, and its
 /// thread owns all state here. Any thread may call [#evict].
 final class TcpRelay implements Session {
-  /// How often the connection of a removed replica is checked, because its last bytes may still be
-  /// arriving. It is reset when it has neither an end nor pending bytes; otherwise a slow client
-  /// has 30 s.
-  static final long LAST_BYTES_NANOS = 500_000_000;
-
-  static final int LAST_BYTES_TURNS_MAX = 60;
-
   private enum State {
     CONNECTING,
     HELD,
@@ -93,7 +86,8 @@ final class TcpRelay implements Session {
   }
 
   /// A replica that stopped in order has answered and closed its connections; the client still gets
-  /// all its bytes. A crashed one sends nothing more.
+  /// all its bytes. A crashed one sends nothing more, so a connection with neither an end nor
+  /// pending bytes is reset.
   private void awaitLastBytes(int turn) {
     var _ =
         loop.io.schedule(
@@ -147,7 +141,7 @@ final class TcpRelay implements Session {
   }
 
   private void connectRound() {
-    while (tried.size() < Hold.TRIES_PER_ROUND_MAX && !listener.isClosed()) {
+    while (tried.size() < TRIES_PER_ROUND_MAX && !listener.isClosed()) {
       var next = listener.pool.acquire(this, loop.nanoTime.getAsLong(), tried);
       if (next == null) {
         break;

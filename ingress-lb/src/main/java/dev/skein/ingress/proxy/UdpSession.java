@@ -16,9 +16,6 @@ import org.jspecify.annotations.Nullable;
 /// The last datagram is kept until the replica has answered once. If the replica turns out to be
 /// gone (ICMP port unreachable), another one gets that datagram and the client notices nothing.
 final class UdpSession implements Session {
-  /// The most replicas tried for one datagram.
-  private static final int TRIES_MAX = 16;
-
   final InetSocketAddress client;
 
   private final UdpBinding binding;
@@ -110,7 +107,7 @@ final class UdpSession implements Session {
 
   /// Opens a socket to an untried replica; null when none is left.
   private @Nullable PacketSocket choose() {
-    while (tried.size() < TRIES_MAX) {
+    while (tried.size() < TRIES_PER_ROUND_MAX) {
       var next = listener.pool.acquire(this, listener.loop.nanoTime.getAsLong(), tried);
       if (next == null) {
         return null;

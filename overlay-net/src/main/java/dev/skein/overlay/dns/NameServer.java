@@ -1,6 +1,7 @@
 package dev.skein.overlay.dns;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.IoRunnable;
 import dev.skein.overlay.table.Overlay;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -65,10 +66,6 @@ public final class NameServer implements AutoCloseable {
   private final Semaphore connections = new Semaphore(SOCKETS_MAX);
   private final List<Thread> listeners;
 
-  private interface Step {
-    void run() throws IOException;
-  }
-
   /// Starts to serve.
   ///
   /// @param networks the task's, as they are at each query
@@ -99,7 +96,7 @@ public final class NameServer implements AutoCloseable {
             Thread.ofVirtual().name("dns-tcp").start(() -> repeat(tcp, this::accept)));
   }
 
-  private static void repeat(Channel channel, Step step) {
+  private static void repeat(Channel channel, IoRunnable step) {
     while (channel.isOpen()) {
       try {
         step.run();
@@ -115,7 +112,7 @@ public final class NameServer implements AutoCloseable {
   }
 
   /// Runs a step on its own thread; false if too many run already.
-  private static boolean spawn(Semaphore room, Step step) {
+  private static boolean spawn(Semaphore room, IoRunnable step) {
     if (!room.tryAcquire()) {
       return false;
     }

@@ -5,6 +5,7 @@ import dev.skein.host.net.Firewall;
 import dev.skein.host.net.NeighbourTable;
 import dev.skein.host.net.NftChains;
 import dev.skein.host.net.Router;
+import dev.skein.host.process.IoRunnable;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.SandboxRecord;
@@ -454,7 +455,7 @@ public final class Fabric {
     return "task " + sandbox.id();
   }
 
-  private void locked(Problems.Step step) throws IOException {
+  private void locked(IoRunnable step) throws IOException {
     wiring.lock();
     try {
       step.run();

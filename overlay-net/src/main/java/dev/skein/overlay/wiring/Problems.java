@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.host.process.IoRunnable;
 import java.io.IOException;
 import java.util.Map;
 import java.util.TreeMap;
@@ -14,12 +15,8 @@ final class Problems {
 
   private final Map<String, String> byPart = new ConcurrentSkipListMap<>();
 
-  interface Step {
-    void run() throws IOException;
-  }
-
   /// Runs a step and notes its outcome; false if it failed.
-  boolean attempt(String part, Step step) {
+  boolean attempt(String part, IoRunnable step) {
     try {
       step.run();
       byPart.remove(part);

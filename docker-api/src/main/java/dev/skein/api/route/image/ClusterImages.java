@@ -373,13 +373,9 @@ public final class ClusterImages {
   ImageRemoval prune(List<Filter> filters) throws StatusException, InterruptedException {
     var all = latest().objects(Kinds.IMAGE).values().stream().map(ClusterImages::info).toList();
     var chosen = BlobDigests.newBuilder();
-    try {
-      all.stream()
-          .filter(ImageFilter.ofPrune(filters, all, clock.instant()))
-          .forEach(image -> chosen.addDigests(image.getId()));
-    } catch (IllegalArgumentException e) {
-      throw badRequest(String.valueOf(e.getMessage()));
-    }
+    ApiException.parsed(
+            () -> all.stream().filter(ImageFilter.ofPrune(filters, all, clock.instant())).toList())
+        .forEach(image -> chosen.addDigests(image.getId()));
     var removal = control.images().prune(chosen.build());
     var _ = latest();
     return removal;

@@ -292,7 +292,6 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
       throw ApiException.badRequest("fromImage is missing: name the image to pull");
     }
     var platform = request.query("platform");
-
     if (platform != null && !platform.equals(Host.OS) && !platform.startsWith(Host.PLATFORM)) {
       throw ApiException.badRequest(
           "this node pulls images for " + Host.PLATFORM + ", not for " + platform);

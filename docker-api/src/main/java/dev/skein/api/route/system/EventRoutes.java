@@ -142,7 +142,6 @@ public record EventRoutes(ControlClient control, LocalNode node, InstantSource c
   ///
   /// @return false if the client goes or the stream's end time passes first
   private boolean awaitManager(@Nullable Timestamp until) throws InterruptedException {
-
     while (!node.info().getControlAvailable()) {
       var isOver = until != null && !clock.instant().isBefore(Times.instant(until));
       if (isOver || Client.leavesWithin(LOOK_AGAIN)) {

@@ -5,6 +5,7 @@ import static dev.skein.bench.swarm.Workstation.DOCKER;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.host.process.IoRunnable;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
@@ -161,7 +162,7 @@ public final class StackBench {
 
   private static double pushAndDeploy(Deployer deployer, String builder, Path project, String image)
       throws IOException {
-    Deployer.Commands commands =
+    IoRunnable commands =
         () -> {
           deployer.push(project, builder, image);
           deployer.deploy(project);

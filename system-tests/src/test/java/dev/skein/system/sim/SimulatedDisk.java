@@ -2,8 +2,12 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.worker.site.Step;
+import java.io.IOException;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +21,7 @@ final class SimulatedDisk {
   final Map<String, Map<String, Copy>> staged = new TreeMap<>();
 
   /// The jobs whose staging directories survive a power failure.
-  final Set<String> complete = new HashSet<>();
+  private final Set<String> complete = new HashSet<>();
 
   private final String nodeId;
 
@@ -91,6 +95,71 @@ final class SimulatedDisk {
         copy.data.writes - copy.writes);
   }
 
+  boolean isSealed(String name, VolumeJob job) {
+    var copy = volumes.get(name);
+    return copy != null && job.getId().equals(copy.sealedBy);
+  }
+
+  boolean isComplete(VolumeJob job) {
+    return complete.contains(job.getId());
+  }
+
+  Map<String, Copy> staging(VolumeJob job) {
+    return Objects.requireNonNull(staged.get(job.getId()));
+  }
+
+  /// Does to one volume what `VolumeShelf` does for the step.
+  void take(Step step, VolumeJob job, String name) throws IOException {
+    var id = job.getId();
+    var copy = volumes.get(name);
+    var isSealed = isSealed(name, job);
+    switch (step) {
+      case CHECK -> {
+        if (copy == null ? job.getSnapshotsCount() == 0 : !isSealed && copy.sealedBy != null) {
+          throw new IOException("volume " + name + " is missing or sealed");
+        }
+      }
+      case SEAL -> {
+        if (copy != null) {
+          copy.sealedBy = id;
+        }
+      }
+      case RESERVE -> {
+        if (copy != null && !job.getSourceNodeId().equals(nodeId)) {
+          throw new IOException("a volume " + name + " exists already");
+        }
+        staged.computeIfAbsent(id, _ -> new TreeMap<>()).putIfAbsent(name, blank());
+      }
+      case RESTORE -> staging(job).put(name, new Copy(new Data(nodeId), 0));
+      case COMPLETE, MARK -> complete.add(id);
+      case RETIRE -> {
+        if (isSealed) {
+          volumes.remove(name);
+        }
+      }
+      case PLACE -> {
+        var arrived = staging(job).remove(name);
+        require(
+            arrived == null ? copy != null && !isSealed : copy == null || isSealed,
+            "job %s can't put volume %s in place on %s",
+            id,
+            name,
+            nodeId);
+        if (arrived != null) {
+          volumes.put(name, arrived);
+        }
+      }
+      case UNSEAL -> {
+        if (copy != null && isSealed) {
+          copy.sealedBy = null;
+        }
+      }
+      case DISCARD -> staged.remove(id);
+      case INSPECT, BACK_UP, TIDY, SYNC -> {}
+      default -> throw new IllegalStateException(step + " is no step on a volume");
+    }
+  }
+
   void powerOff() {
     staged.keySet().stream()
         .filter(job -> !complete.contains(job))
@@ -98,7 +167,7 @@ final class SimulatedDisk {
   }
 
   /// A copy that has nothing yet.
-  Copy blank() {
+  private Copy blank() {
     return new Copy(new Data(""), 0);
   }
 }

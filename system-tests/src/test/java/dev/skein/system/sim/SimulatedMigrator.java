@@ -14,8 +14,10 @@ import dev.skein.worker.site.Custody.News;
 import dev.skein.worker.site.Custody.Stage;
 import dev.skein.worker.site.Custody.Verdict;
 import dev.skein.worker.site.Step;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -27,6 +29,20 @@ import org.jspecify.annotations.Nullable;
 /// A node's virtual machines. Does what `QemuMigrator` does, with the real [Custody], but returns
 /// where that would block.
 final class SimulatedMigrator {
+  /// The steps of a migration that [#take] performs.
+  static final Set<Step> STEPS =
+      EnumSet.of(
+          Step.SERVE,
+          Step.STOP_SERVING,
+          Step.MIRROR,
+          Step.HAND_OVER,
+          Step.LEAVE,
+          Step.RECEIVE,
+          Step.AWAIT_GUEST,
+          Step.CONTINUE,
+          Step.MOVE_IN,
+          Step.UNDO);
+
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String RESTARTED = "the daemon has restarted";
 
@@ -208,33 +224,30 @@ final class SimulatedMigrator {
     }
   }
 
-  void stopServing(VolumeJob job) {
-    if (departures.containsKey(job.getId())) {
-      learn(job.getTaskId(), News.INTERRUPTED, job.getId());
-      close(departures, job.getId());
-    }
-  }
-
   // ---- Steps
 
-  /// Returns false if the step must be tried again.
-  boolean take(Step step, VolumeOrder order, VolumeReport.Builder report) {
+  /// Returns false where the real step would block.
+  boolean take(Step step, VolumeOrder order, VolumeReport.Builder report) throws IOException {
     var job = order.getJob();
     var id = job.getTaskId();
     switch (step) {
       case SERVE -> {
-        return departures.containsKey(job.getId()) || serve(job, report);
+        return serve(job, report);
+      }
+      case STOP_SERVING -> {
+        learn(id, News.INTERRUPTED, job.getId());
+        close(departures, job.getId());
       }
       case MIRROR, HAND_OVER -> {
         var streams = departures.get(job.getId());
         var isTaken =
             step == Step.MIRROR ? !streams.isBroken() && streams.mirror() : streams.handOver();
         if (streams.isBroken()) {
-          report.setError("the target does not answer");
           streams.breakOff();
           if (step == Step.HAND_OVER) {
             learn(id, News.INTERRUPTED, job.getId());
           }
+          throw new IOException("the target does not answer");
         }
         return isTaken;
       }
@@ -247,7 +260,7 @@ final class SimulatedMigrator {
         }
       }
       case RECEIVE -> {
-        return order.getSourcePort() != 0 && receive(order, report);
+        return receive(order);
       }
       case AWAIT_GUEST -> {
         return awaitGuest(job, report);
@@ -262,17 +275,17 @@ final class SimulatedMigrator {
     return true;
   }
 
-  private boolean serve(VolumeJob job, VolumeReport.Builder report) {
+  private boolean serve(VolumeJob job, VolumeReport.Builder report) throws IOException {
     var id = job.getTaskId();
     var qemu = machine(id);
     if (job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_COPYING
         || job.getSourceDoneValue() > 0
         || recovered.contains(job.getId())) {
-      report.setError(RESTARTED);
+      throw new IOException(RESTARTED);
     } else if (notes.containsKey(id)) {
       return false;
     } else if (qemu == null || !worker.has(id)) {
-      report.setError("the machine does not run");
+      throw new IOException("the machine does not run");
     } else {
       notes.put(id, new Custody(Stage.SENDING, job.getId()));
       departures.put(job.getId(), new SimulatedStreams(qemu, time, chance));
@@ -281,12 +294,11 @@ final class SimulatedMigrator {
     return true;
   }
 
-  private boolean receive(VolumeOrder order, VolumeReport.Builder report) {
+  private boolean receive(VolumeOrder order) throws IOException {
     var job = order.getJob();
     var id = job.getTaskId();
     if (recovered.contains(job.getId())) {
-      report.setError(RESTARTED);
-      return true;
+      throw new IOException(RESTARTED);
     }
     if (worker.isAssigned(id) || custody(id).isIncoming()) {
       return false;
@@ -294,8 +306,7 @@ final class SimulatedMigrator {
     notes.put(id, new Custody(Stage.WAITING, job.getId()));
     var streams = cluster.worker(job.getSourceNodeId()).migrator().departures.get(job.getId());
     if (streams == null || streams.isBroken() || worker.isDiskFull()) {
-      report.setError("cannot copy the machine");
-      return true;
+      throw new IOException("cannot copy the machine");
     }
     var source = streams.source;
     var process = source.process.continued(worker.started(order.getTaskPortsList(), true));
@@ -311,11 +322,11 @@ final class SimulatedMigrator {
     return true;
   }
 
-  private boolean awaitGuest(VolumeJob job, VolumeReport.Builder report) {
+  private boolean awaitGuest(VolumeJob job, VolumeReport.Builder report) throws IOException {
     var streams = landings.get(job.getId());
     var qemu = machine(job.getTaskId());
     if (streams == null || qemu == null || streams.isHopeless()) {
-      report.setError(streams == null ? RESTARTED : "cannot copy the machine");
+      throw new IOException(streams == null ? RESTARTED : "cannot copy the machine");
     } else if (streams.hasArrived()) {
       notes.put(job.getTaskId(), new Custody(Stage.COMPLETE, job.getId()));
       report.addAllTaskPorts(qemu.process.started().ports());

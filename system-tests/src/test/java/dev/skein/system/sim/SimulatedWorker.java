@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -106,6 +107,11 @@ final class SimulatedWorker {
     return volumes;
   }
 
+  /// Returns the site of the agent that has started last.
+  SimulatedSite site() {
+    return Objects.requireNonNull(site);
+  }
+
   SimulatedMigrator migrator() {
     return migrator;
   }
@@ -126,9 +132,14 @@ final class SimulatedWorker {
 
   /// Whether a running process has the volume, other than that of the task `except`.
   boolean runsWith(String volume, String except) {
+    return !runningWith(volume).stream().allMatch(except::equals);
+  }
+
+  /// Returns the ids of the tasks whose running processes have the volume.
+  List<String> runningWith(String volume) {
     return running().stream()
-        .filter(task -> !task.equals(except))
-        .anyMatch(task -> volumesOfTasks.getOrDefault(task, List.of()).contains(volume));
+        .filter(task -> volumesOfTasks.getOrDefault(task, List.of()).contains(volume))
+        .toList();
   }
 
   /// Ids of the tasks with a running process here.

@@ -17,9 +17,13 @@ public enum Step {
   CHECK,
   /// Lets the target read the volumes or the machine, from now until the job switches or fails.
   SERVE,
+  /// Ends [#SERVE]. No phase lists this step.
+  STOP_SERVING,
   /// Seals the volumes that exist, and waits until no container runs with them. A migration fails
   /// instead.
   SEAL,
+  /// Lists the containers again while [#SEAL] waits for them. No phase lists this step.
+  INSPECT,
   BACK_UP,
   /// Makes the staging directory, which keeps others from creating the volumes. Fails if a name is
   /// taken, unless the job replaces that volume.
@@ -65,7 +69,7 @@ public enum Step {
   private static final Set<Step> ON_SHELF =
       EnumSet.of(CHECK, SEAL, RESERVE, SYNC, MARK, RETIRE, PLACE, UNSEAL, DISCARD);
 
-  /// A node's steps in the job's present phase, in their order.
+  /// Returns a node's steps in the job's present phase, in their order.
   public static List<Step> of(VolumeJob job, String nodeId) {
     var steps = new ArrayList<Step>();
     if (migrates(job)) {
@@ -84,12 +88,12 @@ public enum Step {
     return steps;
   }
 
-  /// Whether the job's outcome is settled, so that a node can't give up.
+  /// Returns whether the job's outcome is settled, so that a node can't give up.
   public static boolean isDecided(VolumeJob job) {
     return job.getPhaseValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE;
   }
 
-  /// Whether the job stops the tasks and seals the volumes at some time.
+  /// Returns whether the job stops the tasks and seals the volumes at some time.
   static boolean stops(VolumeJob job) {
     return job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
         || job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP;
@@ -103,7 +107,6 @@ public enum Step {
   private static List<Step> ofDeparture(VolumeJob job) {
     return switch (job.getPhase()) {
       case VOLUME_JOB_PHASE_COPYING -> List.of(CHECK, SEAL, SERVE, MIRROR);
-
       case VOLUME_JOB_PHASE_FINISHING -> List.of(SERVE, HAND_OVER);
       case VOLUME_JOB_PHASE_SWITCHING, VOLUME_JOB_PHASE_DONE -> List.of(LEAVE, RETIRE);
       case VOLUME_JOB_PHASE_FAILED -> List.of(UNDO, UNSEAL);

@@ -31,7 +31,7 @@ public final class Sweeper implements AutoCloseable {
     this.gone = gone;
   }
 
-  /// Has it look at the disk. Returns at once.
+  /// Starts a scan for expired copies. Returns at once.
   public synchronized void wake() {
     woken = true;
     notifyAll();

@@ -1,36 +1,35 @@
 package dev.skein.worker.site;
 
-import dev.skein.model.Times;
-import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeOrders;
+import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.volume.VolumeShelf;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/// Follows the leader's orders about volumes. They hold secrets and stay in memory; what a job has
+/// Passes the leader's orders about volumes to a [VolumeJobScheduler], and performs the effects.
+/// Each running step has a thread. The orders hold secrets and stay in memory; what a job has
 /// achieved is on the disk. Thread-safe; only [#close] and [#straySeals] block.
 public final class VolumeSite implements AutoCloseable {
   /// How long a copy waits for its source in all; a fifth of that while the tasks are stopped.
   public static final Duration PATIENCE = Duration.ofMinutes(5);
 
-  /// How many moves copy to a node at once, and how many backups and restores it runs.
-  static final int AT_ONCE = 2;
-
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeSite.class);
   private static final long CLOSE_SECONDS = 10;
 
-  /// What jobs work with.
+  /// The dependencies of a volume job.
   ///
   /// @param reports sends a report to the leader, or drops it; must not block
   /// @param patience see [#PATIENCE]
@@ -46,17 +45,17 @@ public final class VolumeSite implements AutoCloseable {
 
   private final Parts parts;
   private final Sweeper sweeper;
-  private final Semaphore copies = new Semaphore(AT_ONCE, true);
-  private final Semaphore backups = new Semaphore(AT_ONCE, true);
-  private final Map<String, JobRun> runs = new HashMap<>();
+  private final VolumeJobScheduler scheduler;
+  private final VolumeStepExecutor executor;
+  private final CompletableFuture<Void> stopped = new CompletableFuture<>();
 
-  /// That of the latest orders; negative before the first.
-  private long index = -1;
-
-  private boolean closed;
+  /// The threads of the running steps, by the ids of their jobs.
+  private final Map<String, Thread> threads = new HashMap<>();
 
   public VolumeSite(Parts parts) {
     this.parts = parts;
+    scheduler = new VolumeJobScheduler(parts.nodeId(), parts.patience());
+    executor = new VolumeStepExecutor(parts);
     sweeper = new Sweeper(parts.shelf().spares(), parts.clock(), this::isGone);
     parts.shelf().store().onSetAside(sweeper::wake);
   }
@@ -67,38 +66,67 @@ public final class VolumeSite implements AutoCloseable {
   }
 
   public synchronized void follow(VolumeOrders orders) {
-    if (closed || orders.getIndex() < index) {
-      return;
-    }
-    if (index < 0) {
-      sweeper.wake();
-    }
-    index = orders.getIndex();
-    var busy = new HashMap<String, String>();
-    var named = new HashSet<String>();
-    for (var order : orders.getOrdersList()) {
-      var job = order.getJob();
-      named.add(job.getId());
-      if (!Step.isDecided(job)) {
-        job.getVolumesList().forEach(name -> busy.put(name, job.getId()));
-      }
-    }
-    parts.shelf().store().guard().setJobs(busy);
-    parts.migrator().retain(named);
-    for (var order : orders.getOrdersList()) {
-      runs.computeIfAbsent(order.getJob().getId(), _ -> new JobRun(this, parts, order))
-          .follow(order);
-    }
-    runs.values().removeIf(JobRun::isOver);
-    runs.forEach(
-        (id, run) -> {
-          if (!named.contains(id)) {
-            var _ = run.dismiss().thenRun(sweeper::wake);
-          }
-        });
+    perform(scheduler.follow(orders, parts.clock().instant()));
   }
 
-  /// What to do about each volume that is sealed by a job without an order. Blocks.
+  private synchronized void tell(String jobId, VolumeJobEvent event) {
+    if (event instanceof VolumeJobEvent.StepEnded) {
+      threads.remove(jobId);
+    }
+    perform(scheduler.on(jobId, event, parts.clock().instant()));
+  }
+
+  private synchronized void perform(List<VolumeJobEffect> effects) {
+    for (var effect : effects) {
+      switch (effect) {
+        case VolumeJobEffect.StartStep(var step, var order) ->
+            threads.put(
+                order.getJob().getId(),
+                Thread.ofPlatform().daemon().name("volume-job").start(() -> run(step, order)));
+        case VolumeJobEffect.InterruptStep(var jobId) ->
+            Objects.requireNonNull(threads.get(jobId)).interrupt();
+        case VolumeJobEffect.SetTimer(var jobId, var timer, var delay) ->
+            CompletableFuture.delayedExecutor(
+                    delay.toNanos(), TimeUnit.NANOSECONDS, Thread::startVirtualThread)
+                .execute(() -> tell(jobId, new VolumeJobEvent.TimerFired(timer)));
+        case VolumeJobEffect.SendReport(var report) -> parts.reports().accept(report);
+        case VolumeJobEffect.LogFailure(var jobId, var cause) ->
+            LOG.warn("volume job {}: {}", jobId, cause.toString());
+        case VolumeJobEffect.AnnounceJobs(var ids, var undecided) -> {
+          parts.shelf().store().guard().setJobs(undecided);
+          parts.migrator().retain(ids);
+        }
+        case VolumeJobEffect.Sweep() -> sweeper.wake();
+      }
+    }
+    if (scheduler.hasStopped()) {
+      stopped.complete(null);
+    }
+  }
+
+  private void run(Step step, VolumeOrder order) {
+    var job = order.getJob();
+    Consumer<VolumeProgress> progress =
+        shown -> tell(job.getId(), new VolumeJobEvent.Progressed(job.getPhase(), shown));
+    VolumeJobEvent end = new VolumeJobEvent.Aborted();
+    try {
+      end = executor.run(step, order, progress);
+    } catch (InterruptedException e) {
+      LOG.debug("volume job {} leaves {}", job.getId(), job.getPhase());
+    } catch (IOException e) {
+      end = new VolumeJobEvent.Failed(e);
+    } catch (RuntimeException e) {
+      if (step == Step.STOP_SERVING) {
+        // No report can tell of this bug.
+        throw e;
+      }
+      end = new VolumeJobEvent.Failed(e);
+    } finally {
+      tell(job.getId(), end);
+    }
+  }
+
+  /// Returns advice for each volume that is sealed by a job without an order. Blocks.
   public List<String> straySeals() throws IOException {
     var store = parts.shelf().store();
     var texts = new ArrayList<String>();
@@ -111,43 +139,22 @@ public final class VolumeSite implements AutoCloseable {
     return texts;
   }
 
-  /// Whether a job has an order, or still works.
+  /// Returns whether a job has an order, or still works.
   synchronized boolean isOrdered(String jobId) {
-    var run = runs.get(jobId);
-    return run != null && !run.isOver();
+    return scheduler.isOrdered(jobId);
   }
 
   private synchronized boolean isGone(String jobId) {
-    return index >= 0 && !closed && !isOrdered(jobId);
-  }
-
-  /// Whether an earlier job has yet to unseal, place, retire or delete one of this job's volumes.
-  synchronized boolean hasEarlierWork(VolumeJob job) {
-    return runs.values().stream()
-        .filter(JobRun::isWorking)
-        .map(JobRun::job)
-        .filter(Step::isDecided)
-        .filter(
-            other ->
-                !Step.isDecided(job) || Times.compare(other.getCreatedAt(), job.getCreatedAt()) < 0)
-        .anyMatch(other -> !Collections.disjoint(other.getVolumesList(), job.getVolumesList()));
-  }
-
-  Semaphore places(Step step) {
-    return step == Step.PULL ? copies : backups;
+    return scheduler.isGone(jobId);
   }
 
   /// Stops all work, and waits a while for its programs to end. The next daemon goes on with it.
   @Override
   public void close() {
-    List<CompletableFuture<Void>> ends;
-    synchronized (this) {
-      closed = true;
-      ends = runs.values().stream().map(JobRun::dismiss).toList();
-    }
     sweeper.close();
-    CompletableFuture.allOf(ends.toArray(CompletableFuture[]::new))
-        .completeOnTimeout(null, CLOSE_SECONDS, TimeUnit.SECONDS)
-        .join();
+    synchronized (this) {
+      perform(scheduler.close(parts.clock().instant()));
+    }
+    stopped.completeOnTimeout(null, CLOSE_SECONDS, TimeUnit.SECONDS).join();
   }
 }

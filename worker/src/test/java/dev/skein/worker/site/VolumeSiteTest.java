@@ -366,7 +366,7 @@ class VolumeSiteTest {
     }
     tell(orders);
     waits("other jobs");
-    await(() -> pulling.get() == VolumeSite.AT_ONCE);
+    await(() -> pulling.get() == VolumeJobScheduler.SLOTS);
     site.follow(VolumeOrders.newBuilder().setIndex(index - 1).build());
     assertThat(site.isOrdered("job0")).isTrue();
 

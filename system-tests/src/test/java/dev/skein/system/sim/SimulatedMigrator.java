@@ -5,7 +5,6 @@ import static dev.skein.system.sim.CommitInvariants.require;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
-import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.agent.task.TaskEvent;
@@ -166,12 +165,7 @@ final class SimulatedMigrator {
     var note = notes.getOrDefault(taskId, Custody.NONE);
     var qemu = machine(taskId);
     var streams = departures.get(note.jobId());
-    return note.stage() == Stage.SENDING
-            && qemu != null
-            && qemu.held
-            && (streams == null || streams.hasReleased())
-        ? new Custody(Stage.RELEASED, note.jobId())
-        : note;
+    return note.given(qemu != null && qemu.held, streams != null && !streams.hasReleased());
   }
 
   private Verdict learn(String taskId, News news, String jobId) {
@@ -218,7 +212,7 @@ final class SimulatedMigrator {
     placed.keySet().retainAll(jobIds);
     for (var id : List.copyOf(notes.keySet())) {
       var note = notes.get(id);
-      if (note.stage() != Stage.SENDING && !jobIds.contains(note.jobId())) {
+      if (note.isUnordered(jobIds)) {
         learn(id, News.UNORDERED, note.jobId());
       }
     }
@@ -278,9 +272,7 @@ final class SimulatedMigrator {
   private boolean serve(VolumeJob job, VolumeReport.Builder report) throws IOException {
     var id = job.getTaskId();
     var qemu = machine(id);
-    if (job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_COPYING
-        || job.getSourceDoneValue() > 0
-        || recovered.contains(job.getId())) {
+    if (!Custody.canBeginSending(job) || recovered.contains(job.getId())) {
       throw new IOException(RESTARTED);
     } else if (notes.containsKey(id)) {
       return false;
@@ -337,7 +329,7 @@ final class SimulatedMigrator {
 
   private boolean moveIn(VolumeJob job) {
     var since = placed.computeIfAbsent(job.getId(), _ -> time.now());
-    if (!custody(job.getTaskId()).equals(new Custody(Stage.COMPLETE, job.getId()))) {
+    if (!custody(job.getTaskId()).awaitsAgent(job.getId())) {
       return true;
     }
     if (!worker.isConnected()) {
@@ -357,7 +349,7 @@ final class SimulatedMigrator {
     }
     var qemu = machines.get(id);
     if (qemu == null
-        || !custody(id).equals(new Custody(Stage.COMPLETE, jobId))
+        || !custody(id).awaitsAgent(jobId)
         || volumes.stream().anyMatch(worker.volumes()::refuses)) {
       learn(id, News.UNORDERED, jobId);
       return new TaskEvent.StartFailed("the node no longer has the task");

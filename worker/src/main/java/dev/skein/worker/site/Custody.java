@@ -1,5 +1,9 @@
 package dev.skein.worker.site;
 
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import java.util.Set;
+
 /// What a node has noted about a machine that migrates, and what may become of its guest. Pure.
 ///
 /// The guest never runs twice, because the target continues it only after the switch, the switch
@@ -62,7 +66,32 @@ public record Custody(Stage stage, String jobId) {
     };
   }
 
-  /// Whether the machine is no task of this node yet.
+  /// Returns whether a source can begin to send. Later, the streams were an earlier daemon's.
+  public static boolean canBeginSending(VolumeJob job) {
+    return job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING
+        && job.getSourceDoneValue() == 0;
+  }
+
+  /// Returns the custody that a note stands for, because no note says [Stage#RELEASED].
+  ///
+  /// @param held whether the machine has the hold, which comes a while before the last state goes
+  /// @param kept whether this daemon sends the machine, and has not let the last state go
+  public Custody given(boolean held, boolean kept) {
+    return stage == Stage.SENDING && held && !kept ? new Custody(Stage.RELEASED, jobId) : this;
+  }
+
+  /// Returns whether orders for only these jobs are [News#UNORDERED]. A source hears of the job's
+  /// end when its serving ends.
+  public boolean isUnordered(Set<String> jobIds) {
+    return stage != Stage.SENDING && !jobIds.contains(jobId);
+  }
+
+  /// Returns whether the job has brought all of the machine, and the agent does not have it yet.
+  public boolean awaitsAgent(String aboutJobId) {
+    return stage == Stage.COMPLETE && jobId.equals(aboutJobId);
+  }
+
+  /// Returns whether the machine is no task of this node yet.
   public boolean isIncoming() {
     return stage == Stage.WAITING || stage == Stage.COMPLETE;
   }

@@ -26,9 +26,6 @@ public sealed interface VolumeJobEvent {
   /// The running step has ended, and nothing of it touches the disk any more.
   sealed interface StepEnded extends VolumeJobEvent {}
 
-  /// @param result the step's contribution to the phase's report
-  record Succeeded(VolumeReport result) implements StepEnded {}
-
   /// The success of [Step#RESERVE].
   ///
   /// @param complete whether the staging directory is marked as complete
@@ -37,11 +34,16 @@ public sealed interface VolumeJobEvent {
   /// The success of [Step#CHECK], [Step#SEAL] and [Step#INSPECT].
   record Inspected(List<VolumeUse> volumes) implements StepEnded {}
 
+  /// The success of any other step, with its contribution to the phase's report.
+  record Succeeded(VolumeReport result) implements StepEnded {}
+
   record Failed(Exception cause) implements StepEnded {}
 
   /// The step was interrupted, or the daemon is ending.
   record Aborted() implements StepEnded {}
 
+  /// One of the job's volumes, as a step has found it.
+  ///
   /// @param sealed whether this job has sealed the volume
   /// @param containers the ids of the containers and machines that run with the volume
   record VolumeUse(String name, boolean sealed, List<String> containers) {}

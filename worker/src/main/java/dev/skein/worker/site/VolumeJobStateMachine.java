@@ -50,7 +50,8 @@ final class VolumeJobStateMachine {
       case VolumeJobEvent.Dismissed() -> machine.dismissed();
       case VolumeJobEvent.Scheduled(var admitted) -> machine.scheduled(admitted);
       case VolumeJobEvent.TimerFired(var timer) -> machine.timerFired(timer);
-      case VolumeJobEvent.Progressed(var phase, var progress) -> machine.shown(phase, progress);
+      case VolumeJobEvent.Progressed(var phase, var progress) ->
+          machine.progressed(phase, progress);
       case VolumeJobEvent.StepEnded end -> machine.stepEnded(end);
     }
     return new Transition(machine.state, List.copyOf(machine.effects));
@@ -245,8 +246,10 @@ final class VolumeJobStateMachine {
           && oneOff.isPresent()
           && Step.stops(job)
           && !Step.isDecided(job)) {
-        var text = "container %.12s runs with volume %s: stop it first";
-        fail(new IOException(text.formatted(oneOff.get(), volume.name())));
+        var text =
+            "container %.12s runs with volume %s: stop it first"
+                .formatted(oneOff.get(), volume.name());
+        fail(new IOException(text));
         return;
       }
       if (state.started != Step.CHECK
@@ -327,8 +330,10 @@ final class VolumeJobStateMachine {
         if (state.steps.getFirst() == Step.RECEIVE || left.isPositive()) {
           attempt();
         } else {
-          var text = "cannot copy from node %s: %s";
-          fail(new IOException(text.formatted(state.order.getSourceName(), tries.problem())));
+          var text =
+              "cannot copy from node %s: %s"
+                  .formatted(state.order.getSourceName(), tries.problem());
+          fail(new IOException(text));
         }
       }
       case REPORTING -> {
@@ -357,7 +362,7 @@ final class VolumeJobStateMachine {
     pause(Stage.REPORTING, REPORT_PERIOD);
   }
 
-  private void shown(VolumeJobPhase phase, VolumeProgress progress) {
+  private void progressed(VolumeJobPhase phase, VolumeProgress progress) {
     if (state.stage == Stage.RUNNING && phase == state.job.getPhase()) {
       // A mirror waits for the target, which needs the port.
       show(progress, state.started == Step.MIRROR ? state.result.getPort() : 0);

@@ -29,4 +29,21 @@ class CustodyTest {
     assertThat(Stream.of(News.values()).map(news -> custody.on(news, "earlier")))
         .containsOnly(Verdict.LEAVE);
   }
+
+  @ParameterizedTest
+  @CsvSource(
+      textBlock =
+          """
+          # note,   held,  kept,  custody
+          SENDING,  false, false, SENDING
+          SENDING,  false, true,  SENDING
+          SENDING,  true,  true,  SENDING
+          SENDING,  true,  false, RELEASED
+          WAITING,  true,  false, WAITING
+          COMPLETE, true,  false, COMPLETE
+          """)
+  void aHeldSourceCountsAsReleasedUnlessItsDaemonHasKeptTheLastState(
+      Stage note, boolean held, boolean kept, Stage expected) {
+    assertThat(new Custody(note, "job").given(held, kept)).isEqualTo(new Custody(expected, "job"));
+  }
 }

@@ -21,7 +21,11 @@ final class Notes {
 
   /// @param stage never RELEASED: that is SENDING with the machine's hold, which is durable
   /// @param peer the other node's data path address
-  record Note(Custody.Stage stage, String jobId, String peer) {}
+  record Note(Custody.Stage stage, String jobId, String peer) {
+    Custody custody() {
+      return new Custody(stage, jobId);
+    }
+  }
 
   private final Path directory;
   private final Map<String, Note> byTask = new ConcurrentHashMap<>();

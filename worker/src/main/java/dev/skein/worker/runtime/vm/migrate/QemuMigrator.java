@@ -6,7 +6,6 @@ import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
-import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeRequest;
@@ -129,14 +128,9 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
       return Custody.NONE;
     }
     var machine = machine(taskId);
-    // The hold comes a while before the last state goes, which only this daemon's departure knows.
     var departure = departures.get(note.jobId());
-    var released =
-        note.stage() == Stage.SENDING
-            && machine != null
-            && machine.isHeld()
-            && (departure == null || departure.hasReleased());
-    return new Custody(released ? Stage.RELEASED : note.stage(), note.jobId());
+    var held = machine != null && machine.isHeld();
+    return note.custody().given(held, departure != null && !departure.hasReleased());
   }
 
   private Verdict learn(String taskId, News news, String jobId) throws IOException {
@@ -198,8 +192,7 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
         .all()
         .forEach(
             (id, note) -> {
-              // A source hears of it when its serving ends.
-              if (note.stage() != Stage.SENDING && !jobIds.contains(note.jobId())) {
+              if (note.custody().isUnordered(jobIds)) {
                 Streams.start(() -> learnOrLog(id, News.UNORDERED, note.jobId()));
               }
             });
@@ -217,9 +210,7 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
       throws IOException, InterruptedException {
     var job = order.getJob();
     var id = job.getTaskId();
-    if (job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_COPYING
-        || job.getSourceDoneValue() > 0
-        || recovered.contains(job.getId())) {
+    if (!Custody.canBeginSending(job) || recovered.contains(job.getId())) {
       throw new IOException(RESTARTED);
     }
     // The order that undoes an earlier job may have come together with this one.
@@ -384,7 +375,7 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
       return busy.exclusively(
           id,
           () -> {
-            if (!custody(id).equals(new Custody(Stage.COMPLETE, jobId))) {
+            if (!custody(id).awaitsAgent(jobId)) {
               throw new IOException("the node no longer has the task");
             }
             try {
@@ -408,7 +399,7 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
   public Duration moveIn(VolumeJob job) throws IOException, InterruptedException {
     placed.add(job.getId());
     var left = PATIENCE.dividedBy(POLL);
-    for (; custody(job.getTaskId()).equals(new Custody(Stage.COMPLETE, job.getId())); pause()) {
+    for (; custody(job.getTaskId()).awaitsAgent(job.getId()); pause()) {
       if (parts.connected().getAsBoolean() && --left < 0) {
         // The managers have given the task up while this node was away.
         var _ = learn(job.getTaskId(), News.UNORDERED, job.getId());

@@ -3,14 +3,13 @@ package dev.skein.manager;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.RootCa;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import java.security.SecureRandom;
 import java.time.Instant;
@@ -33,11 +32,7 @@ public final class Bootstrap {
             .setRootCa(root)
             .setFeatureLevel(Features.PROGRAM)
             .setJoinTokens(JoinToken.createBoth(root, random));
-    return ChangeSet.newBuilder()
-        .setProposedAt(Times.timestamp(now))
-        .addChanges(create(Object.newBuilder().setCluster(cluster).build()))
-        .addChanges(create(Object.newBuilder().setNode(first).build()))
-        .build();
+    return ChangeSets.of(now, ChangeSets.create(cluster.build()), ChangeSets.create(first));
   }
 
   /// Makes `survivor` the only manager after the quorum was lost. All other managers become workers
@@ -51,17 +46,17 @@ public final class Bootstrap {
     var cluster = state.cluster();
     if (cluster != null && spec.getSerializedSize() > 0) {
       var changed = cluster.toBuilder().setSpec(merged(cluster.getSpec(), spec));
-      changes.addChanges(
-          Change.newBuilder().setUpdate(Object.newBuilder().setCluster(changed).build()));
+      changes.addChanges(ChangeSets.update(changed.build()));
     }
     for (var node : state.nodes().values()) {
       if (node.getId().equals(survivor.getId())) {
-        changes.addChanges(update(survivor.toBuilder().setVersion(node.getVersion()).build()));
+        changes.addChanges(
+            ChangeSets.update(survivor.toBuilder().setVersion(node.getVersion()).build()));
       } else if (node.hasManagerStatus()
           || node.getSpec().getRole() == NodeRole.NODE_ROLE_MANAGER) {
         var demoted = node.toBuilder().clearManagerStatus();
         demoted.getSpecBuilder().setRole(NodeRole.NODE_ROLE_WORKER);
-        changes.addChanges(update(demoted.build()));
+        changes.addChanges(ChangeSets.update(demoted.build()));
       }
     }
     return changes.build();
@@ -81,13 +76,5 @@ public final class Bootstrap {
       spec.getApiBuilder().clearNames();
     }
     return spec.mergeFrom(given).build();
-  }
-
-  private static Change create(Object object) {
-    return Change.newBuilder().setCreate(object).build();
-  }
-
-  private static Change update(Node node) {
-    return Change.newBuilder().setUpdate(Object.newBuilder().setNode(node)).build();
   }
 }

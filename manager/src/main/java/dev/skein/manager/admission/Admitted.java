@@ -14,11 +14,11 @@ public record Admitted(String id, List<Change> changes, List<String> warnings) {
     warnings = List.copyOf(warnings);
   }
 
-  static Admitted of(String id, Change change) {
+  public static Admitted of(String id, Change change) {
     return new Admitted(id, List.of(change), List.of());
   }
 
-  Admitted with(List<String> warnings) {
+  public Admitted with(List<String> warnings) {
     return new Admitted(id, changes, warnings);
   }
 }

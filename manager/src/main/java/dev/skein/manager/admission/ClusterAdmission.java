@@ -25,15 +25,9 @@ import java.time.Duration;
 import java.time.Instant;
 
 /// Validates changes to the cluster's spec, join tokens, unlock key and root.
-final class ClusterAdmission {
+record ClusterAdmission(SecureRandom random) {
   /// With shorter periods, managers of a full cluster would mostly handle heartbeats.
   private static final Duration HEARTBEAT_MIN = Duration.ofMillis(100);
-
-  private final SecureRandom random;
-
-  ClusterAdmission(SecureRandom random) {
-    this.random = random;
-  }
 
   Admitted update(ClusterState state, UpdateClusterRequest request, Instant now) throws Rejection {
     var cluster = Lookup.cluster(state);
@@ -137,12 +131,10 @@ final class ClusterAdmission {
           "unknown placement strategy %d: use spread or binpack",
           spec.getOrchestration().getPlacementStrategyValue());
     }
-    try {
-      ContainerSettings.check(
-          ContainerSpec.getDefaultInstance(), spec.getTaskDefaults().getLogDriver());
-    } catch (IllegalArgumentException wrong) {
-      throw invalid("TaskDefaults: %s", String.valueOf(wrong.getMessage()));
-    }
+    var logDriver = spec.getTaskDefaults().getLogDriver();
+    Rejection.validate(
+        "TaskDefaults",
+        () -> ContainerSettings.check(ContainerSpec.getDefaultInstance(), logDriver));
     var ca = spec.getCaConfig();
     Durations.checkAtLeast(
         "certificate expiry",

@@ -33,7 +33,9 @@ import java.util.stream.Stream;
 
 /// Validates changes to configs or to secrets. Other data makes a new version: an object with its
 /// own id that takes over the name. Services refer to ids, so a rollback gets the former data.
-final class ConfigAdmission implements KindRules<Config> {
+///
+/// @param dataBytes data must be smaller
+record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Config> {
   // The sizes are SwarmKit's.
   static final ConfigAdmission CONFIGS = new ConfigAdmission(Kinds.CONFIG, SpecCheck.CONFIG_BYTES);
   static final ConfigAdmission SECRETS = new ConfigAdmission(Kinds.SECRET, SpecCheck.SECRET_BYTES);
@@ -47,20 +49,6 @@ final class ConfigAdmission implements KindRules<Config> {
       Pattern.compile("[a-zA-Z0-9](?:[a-zA-Z0-9_.-]{0,62}[a-zA-Z0-9])?");
 
   private static final int USERS_SHOWN = 10;
-
-  private final Kind<Config> kind;
-  private final int dataBytes;
-
-  /// @param dataBytes data must be smaller
-  private ConfigAdmission(Kind<Config> kind, int dataBytes) {
-    this.kind = kind;
-    this.dataBytes = dataBytes;
-  }
-
-  @Override
-  public Kind<Config> kind() {
-    return kind;
-  }
 
   @Override
   public Admitted create(ClusterState state, Config asked, String id) throws Rejection {

@@ -3,15 +3,15 @@ package dev.skein.manager.admission;
 import dev.skein.manager.member.ca.RouteIssuer;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.List;
 
-/// Gives the cluster its own authority for routes, unless it has one.
-public record CreateRouteAuthority(Instant now) implements Mutation.WithRules {
+/// Gives the cluster its own authority for routes, unless it has one. Whoever may add a route may
+/// ask for the root first.
+public record CreateRouteAuthority(Instant now) implements Mutation.ForDeployers {
   @Override
   public Admitted decide(ClusterState state) throws Rejection {
     var cluster = Lookup.cluster(state);
@@ -22,11 +22,5 @@ public record CreateRouteAuthority(Instant now) implements Mutation.WithRules {
     return Admitted.of(
         cluster.getId(),
         ChangeSets.update(cluster.toBuilder().setRouteAuthority(authority).build()));
-  }
-
-  /// Whoever may add a route may ask for the root first.
-  @Override
-  public UserRole role() {
-    return UserRole.USER_ROLE_DEPLOYER;
   }
 }

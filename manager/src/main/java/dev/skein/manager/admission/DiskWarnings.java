@@ -28,20 +28,14 @@ import java.util.stream.Stream;
 
 /// Names the machines and system containers whose disks a change discards. Pure.
 public final class DiskWarnings {
-  private static final int NAMED_MAX = 10;
-
   private DiskWarnings() {}
 
   static List<String> of(ClusterState before, List<Change> changes) {
-    return unkept(before).findAny().isEmpty()
-        ? List.of()
-        : between(
-            before,
-            before
-                .apply(
-                    before.index() + 1,
-                    List.of(ChangeSet.newBuilder().addAllChanges(changes).build()))
-                .state());
+    if (unkept(before).findAny().isEmpty()) {
+      return List.of();
+    }
+    var set = ChangeSet.newBuilder().addAllChanges(changes).build();
+    return between(before, before.apply(before.index() + 1, List.of(set)).state());
   }
 
   /// For the tasks that go on in one state, and have to end in a later one.
@@ -138,13 +132,8 @@ public final class DiskWarnings {
 
   private static List<String> about(ClusterState state, Stream<Task> tasks) {
     var all = tasks.map(task -> warning(state, task)).sorted().toList();
-    var warnings = new ArrayList<>(all.subList(0, Math.min(all.size(), NAMED_MAX)));
-    if (all.size() > NAMED_MAX) {
-      warnings.add(
-          "%d more replicas lose what they have written to their disks"
-              .formatted(all.size() - NAMED_MAX));
-    }
-    return warnings;
+    return VolumeWarnings.limited(
+        new ArrayList<>(all), "%d more replicas lose what they have written to their disks");
   }
 
   private static String warning(ClusterState state, Task task) {

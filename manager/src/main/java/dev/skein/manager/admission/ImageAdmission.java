@@ -36,12 +36,7 @@ public final class ImageAdmission {
   ///
   /// @param asked without blobs, only its tags and build inputs count
   /// @param nodeId the node that has its blobs
-  public record Commit(Image asked, String nodeId, Instant now) implements Mutation.WithRules {
-    @Override
-    public UserRole role() {
-      return UserRole.USER_ROLE_DEPLOYER;
-    }
-
+  public record Commit(Image asked, String nodeId, Instant now) implements Mutation.ForDeployers {
     @Override
     public Admitted decide(ClusterState state) throws Rejection {
       var before = state.objects(Kinds.IMAGE).get(asked.getId());

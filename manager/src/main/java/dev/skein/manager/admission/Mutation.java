@@ -28,6 +28,15 @@ public sealed interface Mutation {
     }
   }
 
+  /// A mutation that a deployer may ask for. Admission checks that the changes concern only the
+  /// deployer's stacks.
+  interface ForDeployers extends WithRules {
+    @Override
+    default UserRole role() {
+      return UserRole.USER_ROLE_DEPLOYER;
+    }
+  }
+
   /// Creates a service.
   ///
   /// @param id id of the new service

@@ -22,7 +22,11 @@ import org.slf4j.LoggerFactory;
 
 /// Executes mutations on the leader: validates them by [Admission] and proposes their changes.
 /// Thread-safe.
-public final class Mutations {
+///
+/// @param clock timestamps for changes
+/// @param threads runs the admissions, which may take long in a large cluster
+public record Mutations(
+    ClusterStore store, Admission admission, InstantSource clock, Executor threads) {
   private static final Logger LOG = LoggerFactory.getLogger(Mutations.class);
 
   /// Maximum attempts when the state changes under a mutation.
@@ -30,21 +34,6 @@ public final class Mutations {
 
   /// The same for new objects: networks created at the same time all want the next free subnet.
   private static final int CREATE_ATTEMPTS_MAX = 200;
-
-  private final ClusterStore store;
-  private final Admission admission;
-  private final InstantSource clock;
-
-  private final Executor threads;
-
-  /// @param clock timestamps for changes
-  /// @param threads runs the admissions, which may take long in a large cluster
-  public Mutations(ClusterStore store, Admission admission, InstantSource clock, Executor threads) {
-    this.store = store;
-    this.admission = admission;
-    this.clock = clock;
-    this.threads = threads;
-  }
 
   /// A committed mutation.
   ///

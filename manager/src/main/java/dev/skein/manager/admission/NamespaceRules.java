@@ -40,13 +40,8 @@ final class NamespaceRules {
     }
     // A service whose owner was removed can still be scaled.
     var stored = state.serviceByName(spec.getName());
-    if (stored == null
-        || !stored
-            .getSpec()
-            .getTaskTemplate()
-            .getContainerSpec()
-            .getNamespaceOwners()
-            .equals(owners)) {
+    var before = stored == null ? null : stored.getSpec().getTaskTemplate().getContainerSpec();
+    if (before == null || !before.getNamespaceOwners().equals(owners)) {
       for (var name : SharedNamespaces.owners(owners)) {
         checkOwner(state, spec, name);
       }

@@ -28,17 +28,11 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /// Validates changes to nodes, and protects the managers' quorum.
-final class NodeAdmission {
+record NodeAdmission(Supplier<List<PeerStatus>> peers) {
   /// Gives a node whose machine restarts time to come back.
   private static final Duration EPHEMERAL_AFTER_MIN = Duration.ofSeconds(1);
 
   private static final int WARNINGS_MAX = 10;
-
-  private final Supplier<List<PeerStatus>> peers;
-
-  NodeAdmission(Supplier<List<PeerStatus>> peers) {
-    this.peers = peers;
-  }
 
   Admitted update(ClusterState state, UpdateNodeRequest request, Instant now) throws Rejection {
     var node = Lookup.node(state, request.getRef());

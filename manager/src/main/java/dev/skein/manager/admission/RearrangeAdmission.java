@@ -38,7 +38,18 @@ public final class RearrangeAdmission {
       implements Mutation.WithRules {
     @Override
     public Admitted decide(ClusterState state) throws Rejection {
-      return rearrange(state, request, id, now);
+      var cluster = Lookup.cluster(state);
+      if (request.getStop()) {
+        return stopped(cluster, now);
+      }
+      requireReady(cluster, request.getMaxMoves());
+      var proposal = proposal(state, request);
+      var moves = proposal.getMovesList();
+      var emptied = proposal.getEmptiedNodeIdsList();
+      var atOnce = Math.max(1, request.getMaxMoves());
+      return begin(
+          state,
+          Rearrangements.begun(id, request.getPurpose(), moves, emptied, atOnce, false, now));
     }
   }
 
@@ -71,26 +82,6 @@ public final class RearrangeAdmission {
       return begin(state, begun.toBuilder().setNodeByNode(true).build())
           .with(later.isEmpty() ? List.of() : List.of(warning));
     }
-  }
-
-  static Admitted rearrange(ClusterState state, RearrangeRequest request, String id, Instant now)
-      throws Rejection {
-    var cluster = Lookup.cluster(state);
-    if (request.getStop()) {
-      return stopped(cluster, now);
-    }
-    requireReady(cluster, request.getMaxMoves());
-    var proposal = proposal(state, request);
-    return begin(
-        state,
-        Rearrangements.begun(
-            id,
-            request.getPurpose(),
-            proposal.getMovesList(),
-            proposal.getEmptiedNodeIdsList(),
-            Math.max(1, request.getMaxMoves()),
-            false,
-            now));
   }
 
   private static void requireReady(Cluster cluster, int maxMoves) throws Rejection {

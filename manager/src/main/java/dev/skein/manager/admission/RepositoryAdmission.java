@@ -131,11 +131,9 @@ final class RepositoryAdmission implements KindRules<Repository> {
       }
       if (spec.getKeysSecret().equalsIgnoreCase(secret.getName())) {
         var password = RepositoryAccesses.of(state, repository).getPassword();
-        try {
-          RepositoryCheck.secrets(spec, password, secret.getData());
-        } catch (IllegalArgumentException wrong) {
-          throw invalid("repository %s: %s", spec.getName(), String.valueOf(wrong.getMessage()));
-        }
+        Rejection.validate(
+            "repository " + spec.getName(),
+            () -> RepositoryCheck.secrets(spec, password, secret.getData()));
       }
     }
   }

@@ -34,11 +34,7 @@ public final class RouteLabels {
           && !LabelRoutes.makesOneOf(before.getRoutesList(), text)) {
         warnings.add(name + " makes no route: if it should, remove it and add it again");
       } else {
-        try {
-          routes.add(LabelRoutes.route(text));
-        } catch (IllegalArgumentException wrong) {
-          throw Rejection.invalid("%s: %s", name, String.valueOf(wrong.getMessage()));
-        }
+        Rejection.validate(name, () -> routes.add(LabelRoutes.route(text)));
       }
     }
     return RoutePorts.assigned(before, spec.toBuilder().clearRoutes().addAllRoutes(routes).build());

@@ -38,11 +38,7 @@ final class RouteRules {
         throw invalid("jobs have no routes: %s has no replicas that serve", spec.getName());
       }
       var address = UserText.oneLine(Routes.address(route));
-      try {
-        RouteCheck.check(route);
-      } catch (IllegalArgumentException wrong) {
-        throw invalid("route %s: %s", address, String.valueOf(wrong.getMessage()));
-      }
+      Rejection.validate("route " + address, () -> RouteCheck.check(route));
       Durations.check("route " + address + ": response-timeout", route.getResponseTimeout());
       Durations.check("route " + address + ": idle-timeout", route.getIdleTimeout());
       if (addresses.put(address, route) != null) {

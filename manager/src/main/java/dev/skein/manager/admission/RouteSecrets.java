@@ -104,7 +104,7 @@ public final class RouteSecrets {
         throw invalid("%s is a template, which only tasks can use", subject);
       }
       if (route.getBasicAuthSecret().equals(name) && !hasPasswords) {
-        checkPasswords(subject, secret);
+        Rejection.validate(subject, () -> Htpasswd.parse(secret.getData().toByteArray()));
         hasPasswords = true;
       }
       if (route.getCertificateSecret().equals(name)) {
@@ -115,14 +115,6 @@ public final class RouteSecrets {
       }
     }
     return certificate == null ? null : outdated(name, certificate, now);
-  }
-
-  private static void checkPasswords(String subject, ConfigSpec secret) throws Rejection {
-    try {
-      Htpasswd.parse(secret.getData().toByteArray());
-    } catch (IllegalArgumentException unusable) {
-      throw invalid("%s: %s", subject, String.valueOf(unusable.getMessage()));
-    }
   }
 
   private static CertificateBundle certificate(String subject, ConfigSpec secret) throws Rejection {

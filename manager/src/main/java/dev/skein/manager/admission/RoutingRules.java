@@ -44,11 +44,8 @@ final class RoutingRules {
     }
     SpecLimits.checkCount(
         config.getTrustedProxiesCount(), "trusted proxies", RouteCheck.SUBNETS_MAX);
-    try {
-      config.getTrustedProxiesList().forEach(Cidr::parseAddressOrRange);
-    } catch (IllegalArgumentException wrong) {
-      throw invalid("trusted-proxy: %s", String.valueOf(wrong.getMessage()));
-    }
+    Rejection.validate(
+        "trusted-proxy", () -> config.getTrustedProxiesList().forEach(Cidr::parseAddressOrRange));
     check(config.getAcme());
   }
 
@@ -66,14 +63,10 @@ final class RoutingRules {
     if (acme.getCaRoot().contains("PRIVATE KEY")) {
       throw invalid("acme-ca-root holds a private key: give only the CA's certificates");
     }
-    try {
-      if (!acme.getCaRoot().isEmpty()) {
-        Pem.certificates(acme.getCaRoot());
-      }
-    } catch (IllegalArgumentException wrong) {
-      throw invalid(
-          "acme-ca-root must hold certificates in PEM format: %s",
-          String.valueOf(wrong.getMessage()));
+    if (!acme.getCaRoot().isEmpty()) {
+      Rejection.validate(
+          "acme-ca-root must hold certificates in PEM format",
+          () -> Pem.certificates(acme.getCaRoot()));
     }
   }
 

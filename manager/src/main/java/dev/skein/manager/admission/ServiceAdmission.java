@@ -378,13 +378,9 @@ final class ServiceAdmission {
       return false;
     }
     var revisions = new ServiceRevisions(service);
-    for (var task : state.tasksOfService(service.getId())) {
-      if (TaskStates.wantsToRun(task)
-          && !revisions.isUpToDate(task, state.node(task.getNodeId()))) {
-        return true;
-      }
-    }
-    return false;
+    return state.tasksOfService(service.getId()).stream()
+        .filter(TaskStates::wantsToRun)
+        .anyMatch(task -> !revisions.isUpToDate(task, state.node(task.getNodeId())));
   }
 
   private static Service rolledBack(Service service, ServiceSpec spec, Instant now) {
@@ -458,33 +454,27 @@ final class ServiceAdmission {
       }
       for (var other : state.services().values()) {
         if (!other.getId().equals(id) && !other.getPendingDelete()) {
-          checkAgainst(port, other);
+          checkAgainst(port, other, other.getSpec().getEndpointSpec().getPortsList());
+          checkAgainst(port, other, other.getEndpoint().getPortsList());
         }
       }
     }
   }
 
-  private static void checkAgainst(PortConfig port, Service other) throws Rejection {
-    for (var taken : other.getSpec().getEndpointSpec().getPortsList()) {
-      checkAgainst(port, other, taken);
-    }
-    for (var taken : other.getEndpoint().getPortsList()) {
-      checkAgainst(port, other, taken);
-    }
-  }
-
-  private static void checkAgainst(PortConfig port, Service other, PortConfig taken)
+  private static void checkAgainst(PortConfig port, Service other, List<PortConfig> ports)
       throws Rejection {
-    var bothOnHosts = Endpoints.isHostMode(port) && Endpoints.isHostMode(taken);
-    if (!bothOnHosts
-        && port.getPublishedPort() == taken.getPublishedPort()
-        && Ports.protocol(port) == Ports.protocol(taken)) {
-      throw invalid(
-          "port '%d' is already in use by service '%s' (%s) as %s port: publish another one",
-          port.getPublishedPort(),
-          other.getSpec().getName(),
-          other.getId(),
-          Endpoints.isHostMode(taken) ? "a host-published" : "an ingress");
+    for (var taken : ports) {
+      var bothOnHosts = Endpoints.isHostMode(port) && Endpoints.isHostMode(taken);
+      if (!bothOnHosts
+          && port.getPublishedPort() == taken.getPublishedPort()
+          && Ports.protocol(port) == Ports.protocol(taken)) {
+        throw invalid(
+            "port '%d' is already in use by service '%s' (%s) as %s port: publish another one",
+            port.getPublishedPort(),
+            other.getSpec().getName(),
+            other.getId(),
+            Endpoints.isHostMode(taken) ? "a host-published" : "an ingress");
+      }
     }
   }
 }

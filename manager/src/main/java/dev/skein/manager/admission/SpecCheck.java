@@ -40,11 +40,7 @@ public final class SpecCheck {
     return problemOf(() -> VmRules.checkDisk(disk));
   }
 
-  private interface Check {
-    void run() throws Rejection;
-  }
-
-  private static Optional<String> problemOf(Check check) {
+  private static Optional<String> problemOf(Rejection.Check check) {
     try {
       check.run();
       return Optional.empty();

@@ -29,21 +29,17 @@ public final class UpgradeAdmission {
   public record ChangeUpgrade(UpgradeRequest request, String id) implements Mutation.WithRules {
     @Override
     public Admitted decide(ClusterState state) throws Rejection {
-      return change(state, request, id);
+      var cluster = Lookup.cluster(state);
+      if (request.getStop() && !Upgrades.isRunning(cluster.getUpgrade())) {
+        throw Rejection.precondition("no upgrade is running");
+      }
+      var next =
+          request.getStop()
+              ? cluster.getUpgrade().toBuilder().setStopping(true)
+              : start(state, request).setId(id);
+      return Admitted.of(
+          cluster.getId(), ChangeSets.update(cluster.toBuilder().setUpgrade(next).build()));
     }
-  }
-
-  static Admitted change(ClusterState state, UpgradeRequest request, String id) throws Rejection {
-    var cluster = Lookup.cluster(state);
-    if (request.getStop() && !Upgrades.isRunning(cluster.getUpgrade())) {
-      throw Rejection.precondition("no upgrade is running");
-    }
-    var next =
-        request.getStop()
-            ? cluster.getUpgrade().toBuilder().setStopping(true)
-            : start(state, request).setId(id);
-    return Admitted.of(
-        cluster.getId(), ChangeSets.update(cluster.toBuilder().setUpgrade(next).build()));
   }
 
   private static Upgrade.Builder start(ClusterState state, UpgradeRequest request)

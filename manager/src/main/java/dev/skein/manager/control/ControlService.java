@@ -89,6 +89,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -109,12 +110,6 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   private static final int EVENTS_PER_BATCH = 256;
 
-  /// Answers [ControlGrpc.ControlImplBase#logs].
-  @FunctionalInterface
-  public interface LogSource {
-    void logs(LogsRequest request, StreamObserver<LogsResponse> observer);
-  }
-
   /// Transfers leadership.
   @FunctionalInterface
   public interface Succession {
@@ -127,7 +122,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   private final Supplier<List<PeerStatus>> peers;
   private final Succession succession;
   private final EventLog events;
-  private final LogSource logs;
+  private final BiConsumer<LogsRequest, StreamObserver<LogsResponse>> logs;
   private final ClusterStats stats;
   private final IdSource ids;
   private final InstantSource clock;
@@ -145,7 +140,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
       Supplier<List<PeerStatus>> peers,
       Succession succession,
       EventLog events,
-      LogSource logs,
+      BiConsumer<LogsRequest, StreamObserver<LogsResponse>> logs,
       ClusterStats stats,
       IdSource ids,
       InstantSource clock,
@@ -254,7 +249,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void logs(LogsRequest request, StreamObserver<LogsResponse> observer) {
-    logs.logs(request, observer);
+    logs.accept(request, observer);
   }
 
   @Override
@@ -338,13 +333,9 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void previewServiceUpdate(
       UpdateServiceRequest request, StreamObserver<UpdateServiceResponse> observer) {
+    var update = new Mutation.UpdateService(request, clock.instant());
     Answer.to(
-        observer,
-        () -> {
-          var update = new Mutation.UpdateService(request, clock.instant());
-          var admitted = mutations.rehearse(Answer.await(store.read()), update);
-          return UpdateServiceResponse.newBuilder().addAllWarnings(admitted.warnings()).build();
-        });
+        observer, () -> UpdateServiceResponse.newBuilder().addAllWarnings(preview(update)).build());
   }
 
   @Override
@@ -375,13 +366,9 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void previewNodeUpdate(
       UpdateNodeRequest request, StreamObserver<UpdateNodeResponse> observer) {
+    var update = new Mutation.UpdateNode(request, clock.instant());
     Answer.to(
-        observer,
-        () -> {
-          var update = new Mutation.UpdateNode(request, clock.instant());
-          var admitted = mutations.rehearse(Answer.await(store.read()), update);
-          return UpdateNodeResponse.newBuilder().addAllWarnings(admitted.warnings()).build();
-        });
+        observer, () -> UpdateNodeResponse.newBuilder().addAllWarnings(preview(update)).build());
   }
 
   @Override
@@ -558,6 +545,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           var authority = Lookup.cluster(store.state()).getRouteAuthority();
           return RouteRoot.newBuilder().setCertificate(authority.getCertificate()).build();
         });
+  }
+
+  /// Returns the warnings that a mutation would cause.
+  private List<String> preview(Mutation mutation) throws StatusException, InterruptedException {
+    return mutations.rehearse(Answer.await(store.read()), mutation).warnings();
   }
 
   /// Commits a mutation, then answers. Doesn't block.

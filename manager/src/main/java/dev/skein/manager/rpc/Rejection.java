@@ -30,6 +30,23 @@ public final class Rejection extends StatusException {
     return new Rejection(Status.Code.INVALID_ARGUMENT, format.formatted(values));
   }
 
+  /// A validation that may refuse a request.
+  @FunctionalInterface
+  public interface Check {
+    void run() throws Rejection;
+  }
+
+  /// Runs a check, and turns its `IllegalArgumentException` into an invalid request.
+  ///
+  /// @param subject precedes the exception's message
+  public static void validate(String subject, Check check) throws Rejection {
+    try {
+      check.run();
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("%s: %s", subject, String.valueOf(wrong.getMessage()));
+    }
+  }
+
   /// The caller's role does not allow the request.
   public static Rejection denied(Principal principal, UserRole needed) {
     return new Rejection(Status.Code.PERMISSION_DENIED, Principals.denial(principal, needed));

@@ -15,17 +15,12 @@ final class Problems {
 
   private final Set<String> lines = new LinkedHashSet<>();
 
-  @FunctionalInterface
-  interface Check {
-    void run() throws Rejection;
-  }
-
   /// @param subject for example `service web`
   void add(String subject, String problem) {
     lines.add(SpecDiff.shortened(UserText.oneLine(subject + ": " + problem), LINE_CHARACTERS));
   }
 
-  void check(String subject, Check check) {
+  void check(String subject, Rejection.Check check) {
     try {
       check.run();
     } catch (Rejection refused) {

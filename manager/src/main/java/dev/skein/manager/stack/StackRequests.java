@@ -64,7 +64,7 @@ public record StackRequests(
       if (step.changes().isEmpty()) {
         return step.answer().addAllWarnings(warnings).build();
       }
-      Step change =
+      Mutation.ForDeployers change =
           state ->
               new Admitted(
                   request.getStack(),
@@ -77,7 +77,8 @@ public record StackRequests(
   public RunStatus createRun(CreateRunRequest request)
       throws StatusException, InterruptedException {
     var principal = deployer();
-    Step change = state -> StackRuns.create(state, principal, request, ids, clock.instant());
+    Mutation.ForDeployers change =
+        state -> StackRuns.create(state, principal, request, ids, clock.instant());
     var admitted = mutations.commit(change).admitted();
     return StackRuns.status(Sight.current(Answer.await(store.read())), admitted.id())
         .addAllWarnings(admitted.warnings())
@@ -86,7 +87,7 @@ public record StackRequests(
 
   public RunStatus renewRun(RenewRunRequest request) throws StatusException, InterruptedException {
     var principal = deployer();
-    Step change =
+    Mutation.ForDeployers change =
         state ->
             new Admitted(
                 request.getId(),
@@ -97,14 +98,6 @@ public record StackRequests(
       mutations.commit(change);
     }
     return StackRuns.status(Sight.of(principal, state), request.getId()).build();
-  }
-
-  /// A change that a deployer may ask for. Admission checks that it concerns the deployer's stacks.
-  private interface Step extends Mutation.WithRules {
-    @Override
-    default UserRole role() {
-      return UserRole.USER_ROLE_DEPLOYER;
-    }
   }
 
   private static Principal deployer() throws Rejection {
@@ -138,7 +131,7 @@ public record StackRequests(
   }
 
   /// Commits the next change set of a decision.
-  private static final class ChangeStack implements Mutation.WithRules {
+  private static final class ChangeStack implements Mutation.ForDeployers {
     private final String name;
     private final Rules rules;
 
@@ -166,11 +159,6 @@ public record StackRequests(
     @Override
     public Admitted decide(ClusterState state) throws Rejection {
       return new Admitted(name, on(state).nextSet(), List.of());
-    }
-
-    @Override
-    public UserRole role() {
-      return UserRole.USER_ROLE_DEPLOYER;
     }
   }
 }

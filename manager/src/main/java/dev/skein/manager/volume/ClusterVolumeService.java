@@ -213,8 +213,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     @Override
     public Admitted decide(ClusterState state) throws Rejection {
       var job = MoveRules.job(state, checked.toBuilder().clearClaims().build(), volume, now);
-      return new Admitted(
-          job.getId(), List.of(ChangeSets.create(Kinds.VOLUME_JOB, job)), List.of());
+      return Admitted.of(job.getId(), ChangeSets.create(Kinds.VOLUME_JOB, job));
     }
   }
 
@@ -271,34 +270,28 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     @Override
     public Admitted decide(ClusterState state) throws Rejection {
       var job = VolumeJobRules.cancelled(Lookup.object(state, Kinds.VOLUME_JOB, ref), now);
-      return new Admitted(
-          job.getId(), List.of(ChangeSets.update(Kinds.VOLUME_JOB, job)), List.of());
+      return Admitted.of(job.getId(), ChangeSets.update(Kinds.VOLUME_JOB, job));
     }
   }
 
   @Override
   public void discard(DiscardVolumeRequest request, StreamObserver<Empty> caller) {
-    Answer.to(
-        caller,
-        () -> {
-          Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
-          var question = VolumeQuestion.newBuilder().setDiscard(request.getId());
-          var _ = questions.ask(Lookup.node(read(), request.getNode()), question, PATIENCE);
-          return Empty.getDefaultInstance();
-        });
+    var question = VolumeQuestion.newBuilder().setDiscard(request.getId());
+    Answer.to(caller, () -> askAsAdmin(request.getNode(), question));
   }
 
   @Override
   public void recover(RecoverVolumeRequest request, StreamObserver<Empty> caller) {
-    Answer.to(
-        caller,
-        () -> {
-          Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
-          var question = VolumeQuestion.newBuilder();
-          question.getRecoverBuilder().setId(request.getId()).setName(request.getName());
-          var _ = questions.ask(Lookup.node(read(), request.getNode()), question, PATIENCE);
-          return Empty.getDefaultInstance();
-        });
+    var question = VolumeQuestion.newBuilder();
+    question.getRecoverBuilder().setId(request.getId()).setName(request.getName());
+    Answer.to(caller, () -> askAsAdmin(request.getNode(), question));
+  }
+
+  private Empty askAsAdmin(String node, VolumeQuestion.Builder question)
+      throws StatusException, InterruptedException {
+    Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
+    var _ = questions.ask(Lookup.node(read(), node), question, PATIENCE);
+    return Empty.getDefaultInstance();
   }
 
   private Sight sight() throws StatusException, InterruptedException {

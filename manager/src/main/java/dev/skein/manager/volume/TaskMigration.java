@@ -50,7 +50,7 @@ record TaskMigration(
     if (lasting == null || !request.getCold()) {
       try {
         var job = new VolumeJobRules(state, now).migrate(draft, task, List.of());
-        return admitted(ChangeSets.create(Kinds.VOLUME_JOB, job), List.of());
+        return Admitted.of(id, ChangeSets.create(Kinds.VOLUME_JOB, job));
       } catch (Rejection refusal) {
         throw lasting == null
             ? refusal
@@ -58,11 +58,7 @@ record TaskMigration(
       }
     }
     var warning = MigrationRules.warning(state, task, lasting);
-    return admitted(cold(state, task, draft, target), List.of(warning));
-  }
-
-  private Admitted admitted(Change change, List<String> warnings) {
-    return new Admitted(id, List.of(change), warnings);
+    return Admitted.of(id, cold(state, task, draft, target)).with(List.of(warning));
   }
 
   private Change cold(ClusterState state, Task task, VolumeJob.Builder draft, @Nullable Node named)

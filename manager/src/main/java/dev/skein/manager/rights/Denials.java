@@ -1,5 +1,6 @@
 package dev.skein.manager.rights;
 
+import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Principals;
 import dev.skein.model.UserText;
@@ -24,6 +25,14 @@ record Denials(Tenant tenant, String subject) {
   /// For what no share allows.
   Rejection adminOnly(String setting) {
     return of("only an admin may set %s: ask an admin to deploy it".formatted(setting));
+  }
+
+  /// Refuses a spec that has a setting which [AllowedFields] does not list.
+  void requireAllowed(Message spec) throws Rejection {
+    var refused = AllowedFields.refused(spec);
+    if (refused != null) {
+      throw adminOnly(refused);
+    }
   }
 
   void requireShared(ShareKind kind, String name, String reason) throws Rejection {

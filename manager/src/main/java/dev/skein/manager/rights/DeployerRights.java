@@ -9,7 +9,6 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.ImageName;
-import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Image;
@@ -103,9 +102,9 @@ public final class DeployerRights {
         }
         newcomers.check((Service) was, service, isGiven, denials);
       }
-      case Network network when old == null -> checkFields(network.getSpec(), denials);
+      case Network network when old == null -> denials.requireAllowed(network.getSpec());
       case Config file -> {
-        checkFields(file.getSpec(), denials);
+        denials.requireAllowed(file.getSpec());
         requireOnlyOwnUsers(kind.equals(Kinds.SECRET), name, denials);
       }
       default -> {}
@@ -163,7 +162,7 @@ public final class DeployerRights {
   /// Checks a new network, secret or config.
   public <M extends Message> void checkNew(Kind<M> kind, M object) throws Rejection {
     if (object instanceof Network network) {
-      checkFields(network.getSpec(), new Denials(tenant, kind + " " + name(object)));
+      new Denials(tenant, kind + " " + name(object)).requireAllowed(network.getSpec());
     }
     checkName(kind, Stacks.owner(kind, object), name(object));
   }
@@ -184,13 +183,6 @@ public final class DeployerRights {
 
   private void checkSpec(ServiceSpec spec) throws Rejection {
     new SpecRights(tenant, after, spec, new Denials(tenant, "service " + spec.getName())).check();
-  }
-
-  private static void checkFields(Message spec, Denials denials) throws Rejection {
-    var refused = AllowedFields.refused(spec);
-    if (refused != null) {
-      throw denials.adminOnly(refused);
-    }
   }
 
   /// Labels count, because placeholders can name them.
@@ -240,11 +232,7 @@ public final class DeployerRights {
                 .formatted(service.getSpec().getName(), consequence));
     new SpecRights(tenant, before, service.getSpec(), denials).check();
     for (var revision : service.getRevisionsList()) {
-      if (before.tasksOfService(service.getId()).stream()
-          .anyMatch(
-              task ->
-                  task.getSpecVersion() == revision.getVersion()
-                      && !TaskStates.isTerminal(task.getStatus().getState()))) {
+      if (SpecRights.runs(before, service, revision)) {
         var spec =
             service.getSpec().toBuilder()
                 .setTaskTemplate(revision.getTask())

@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks that a service's spec gives its tasks nothing beyond a deployer's rights. The spec need
 /// not be valid.
-final class SpecRights {
+record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials denials) {
   private static final String FOREIGN = "does not belong to your stacks";
   private static final int PORT_MIN = 1_024;
 
@@ -51,18 +51,6 @@ final class SpecRights {
 
   /// Docker's API, and the defaults of RPCs, Raft, the dashboard and transfers.
   private static final Set<Integer> RESERVED = Set.of(2375, 2376, 2377, 2378, 7080, 7946);
-
-  private final Tenant tenant;
-  private final ClusterState state;
-  private final ServiceSpec spec;
-  private final Denials denials;
-
-  SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials denials) {
-    this.tenant = tenant;
-    this.state = state;
-    this.spec = spec;
-    this.denials = denials;
-  }
 
   /// Tasks that share namespaces reach each other's traffic, memory or files, so each of them has
   /// the rights of all.
@@ -77,7 +65,7 @@ final class SpecRights {
       }
       forms.add(member.getSpec());
       member.getRevisionsList().stream()
-          .filter(revision -> runs(member, revision))
+          .filter(revision -> runs(state, member, revision))
           .forEach(
               old ->
                   forms.add(member.getSpec().toBuilder().setTaskTemplate(old.getTask()).build()));
@@ -92,17 +80,15 @@ final class SpecRights {
     }
   }
 
-  private boolean runs(Service service, SpecRevision revision) {
+  /// Whether a task of the revision has not ended yet.
+  static boolean runs(ClusterState state, Service service, SpecRevision revision) {
     return state.tasksOfService(service.getId()).stream()
         .filter(task -> task.getSpecVersion() == revision.getVersion())
         .anyMatch(task -> !TaskStates.isTerminal(task.getStatus().getState()));
   }
 
   private void checkOwn() throws Rejection {
-    var refused = AllowedFields.refused(spec);
-    if (refused != null) {
-      throw denials.adminOnly(refused);
-    }
+    denials.requireAllowed(spec);
     var task = spec.getTaskTemplate();
     for (var network : task.getNetworksList()) {
       checkNetwork(network.getTarget());

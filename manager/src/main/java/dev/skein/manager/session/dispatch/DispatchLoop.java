@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
 ///
 /// The queue is bounded by its contents: [#INBOUND_MAX] messages per session, the core's pending
 /// proposals, and one notice of new commits.
-public final class DispatchLoop implements AutoCloseable {
+public final class DispatchLoop {
 
   /// Maximum queued messages per session; further ones wait in the connection.
   public static final int INBOUND_MAX = 16;
@@ -306,10 +306,5 @@ public final class DispatchLoop implements AutoCloseable {
           listener.ended();
           closing = true;
         });
-  }
-
-  @Override
-  public void close() {
-    close(Status.UNAVAILABLE.withDescription("this manager stops"), new Metadata());
   }
 }

@@ -200,10 +200,8 @@ final class Drains {
 
   /// Releases tasks whose grace period is over.
   void tick(Instant now) {
-    for (var next = byDeadline.peek();
-        next != null && !now.isBefore(next.deadline);
-        next = byDeadline.peek()) {
-      release(next);
+    while (!byDeadline.isEmpty() && !now.isBefore(byDeadline.element().deadline)) {
+      release(byDeadline.element());
     }
   }
 

@@ -1,8 +1,8 @@
 package dev.skein.manager.session.dispatch;
 
-import com.google.protobuf.Timestamp;
 import dev.skein.manager.session.feed.Intake;
 import dev.skein.model.NumericAddress;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.ContainerStatus;
@@ -214,7 +214,7 @@ record NodeIntake(Intake intake) {
             .setErr(intake.text("error", told.getErr(), Intake.TEXT_CHARS));
     if (told.hasTimestamp()) {
       if (Intake.isTime(told.getTimestamp())) {
-        taken.setTimestamp(time(told.getTimestamp()));
+        taken.setTimestamp(Times.timestamp(Times.instant(told.getTimestamp())));
       } else {
         intake.remark("a time of %d s", told.getTimestamp().getSeconds());
       }
@@ -262,9 +262,5 @@ record NodeIntake(Intake intake) {
       older.getPortsBuilderList().forEach(PortConfig.Builder::clearTaskAddr);
     }
     return older.build();
-  }
-
-  private static Timestamp time(Timestamp told) {
-    return Timestamp.newBuilder().setSeconds(told.getSeconds()).setNanos(told.getNanos()).build();
   }
 }

@@ -38,13 +38,7 @@ final class NodeSession {
   Assignments complete(List<AssignedTask> tasks) {
     updated.clear();
     removed.clear();
-    var from = sequence++;
-    return Assignments.newBuilder()
-        .setType(Assignments.Type.TYPE_COMPLETE)
-        .setAppliesTo(from)
-        .setResultsIn(sequence)
-        .addAllUpdated(tasks)
-        .build();
+    return next(Assignments.Type.TYPE_COMPLETE).addAllUpdated(tasks).build();
   }
 
   /// Adds a task to the next increment. Keeps a spec that was not sent yet.
@@ -76,18 +70,19 @@ final class NodeSession {
 
   /// The changes since the last assignments.
   Assignments increment() {
-    var from = sequence++;
     var assignments =
-        Assignments.newBuilder()
-            .setType(Assignments.Type.TYPE_INCREMENTAL)
-            .setAppliesTo(from)
-            .setResultsIn(sequence)
+        next(Assignments.Type.TYPE_INCREMENTAL)
             .addAllUpdated(updated.values())
             .addAllRemoved(removed)
             .build();
     updated.clear();
     removed.clear();
     return assignments;
+  }
+
+  private Assignments.Builder next(Assignments.Type type) {
+    var from = sequence++;
+    return Assignments.newBuilder().setType(type).setAppliesTo(from).setResultsIn(sequence);
   }
 
   /// Removes and returns the tasks that may be signalled.

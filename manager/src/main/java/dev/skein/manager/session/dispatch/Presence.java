@@ -234,10 +234,8 @@ final class Presence {
       postpone(now.plus(timing.period()));
     }
     var down = new ArrayList<String>();
-    for (var next = deadlines.peek();
-        next != null && !now.isBefore(next.at);
-        next = deadlines.peek()) {
-      deadlines.remove();
+    while (!deadlines.isEmpty() && !now.isBefore(deadlines.element().at)) {
+      var next = deadlines.remove();
       var entry = entries.get(next.nodeId);
       if (entry != null && next.at.equals(entry.queuedAt)) {
         entry.queuedAt = null;

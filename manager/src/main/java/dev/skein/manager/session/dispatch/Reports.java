@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.Intake;
 import dev.skein.model.Features;
 import dev.skein.model.TaskStates;
@@ -203,10 +204,7 @@ final class Reports {
   /// Refuses a message with more items than any real agent sends.
   private static void requireFew(int count, String what) throws StatusException {
     if (count > ITEMS_MAX) {
-      throw Status.INVALID_ARGUMENT
-          .withDescription(
-              "%d %s in one message; the limit is %d".formatted(count, what, ITEMS_MAX))
-          .asException();
+      throw Rejection.invalid("%d %s in one message; the limit is %d", count, what, ITEMS_MAX);
     }
   }
 

@@ -5,7 +5,7 @@ import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import java.util.Iterator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the service or task of a logs request: by id, service name or unique id prefix.
@@ -26,7 +26,7 @@ final class LogTarget {
     var byName = state.serviceByName(ref);
     return sight.sees(byName)
         ? byName
-        : only(state.services().valuesWithPrefix(ref).stream().filter(sight::sees).iterator());
+        : only(state.services().valuesWithPrefix(ref).stream().filter(sight::sees));
   }
 
   static @Nullable Task task(Sight sight, LogsRequest asked) {
@@ -37,14 +37,11 @@ final class LogTarget {
     var byId = sight.state().task(ref);
     return byId != null && sight.sees(byId)
         ? byId
-        : only(sight.state().tasks().valuesWithPrefix(ref).stream().filter(sight::sees).iterator());
+        : only(sight.state().tasks().valuesWithPrefix(ref).stream().filter(sight::sees));
   }
 
-  private static <T> @Nullable T only(Iterator<T> found) {
-    if (!found.hasNext()) {
-      return null;
-    }
-    var first = found.next();
-    return found.hasNext() ? null : first;
+  private static <T> @Nullable T only(Stream<T> found) {
+    var first = found.limit(2).toList();
+    return first.size() == 1 ? first.getFirst() : null;
   }
 }

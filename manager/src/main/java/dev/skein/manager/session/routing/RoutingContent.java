@@ -1,6 +1,7 @@
 package dev.skein.manager.session.routing;
 
 import dev.skein.manager.fact.ClusterApi;
+import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.member.ca.CertificateFile;
 import dev.skein.model.Routes;
@@ -80,9 +81,7 @@ final class RoutingContent {
   }
 
   private static RoutingConfig config(ClusterState state) {
-    var cluster = state.cluster();
-    var config =
-        cluster == null ? RoutingConfig.getDefaultInstance() : cluster.getSpec().getRouting();
+    var config = ClusterRoutes.config(state);
     return config.toBuilder()
         .clearAcme()
         .setHttpPort(Routes.httpPort(config))

@@ -45,8 +45,6 @@ import java.util.stream.Stream;
 /// Makes a definition of a request: what it deploys, and beside that what else of the stack runs
 /// and stays. New data becomes versions that have no name yet.
 final class Draft {
-  /// The services of a stack.
-  static final int SERVICES_MAX = SpecCheck.STACK_SERVICES;
 
   private final ClusterState state;
   private final DeployStackRequest request;
@@ -111,10 +109,11 @@ final class Draft {
     }
     var remaining = services.values().stream().map(StackService::getSpec).toList();
     removals.forEach(key -> warnings.addAll(Orphans.dataLeft(state, key, remaining)));
-    if (services.size() > SERVICES_MAX) {
+    if (services.size() > SpecCheck.STACK_SERVICES) {
       problems.add(
           "stack " + name,
-          "%d services exceed the limit of %d".formatted(services.size(), SERVICES_MAX));
+          "%d services exceed the limit of %d"
+              .formatted(services.size(), SpecCheck.STACK_SERVICES));
       return;
     }
     chosen.values().forEach(each -> checkDependencies(each, services));

@@ -23,31 +23,7 @@ public final class StackViews {
 
   /// The stacks that the caller sees.
   public static StackList list(Sight sight) {
-    var seen =
-        list(sight.state()).getStacksList().stream()
-            .filter(each -> sight.seesStack(each.getName()));
-    return StackList.newBuilder().addAllStacks(seen.toList()).build();
-  }
-
-  /// As the caller may read it.
-  public static StackStatus status(Sight sight, StackRequest request, Instant now)
-      throws Rejection {
-    return sight.redacted(stack(sight, request.getName()), status(sight.state(), request, now));
-  }
-
-  /// As the caller may read it.
-  public static StackHistory history(Sight sight, String name) throws Rejection {
-    return sight.redacted(stack(sight, name), history(sight.state(), name));
-  }
-
-  private static Stack stack(Sight sight, String name) throws Rejection {
-    if (!sight.seesStack(name)) {
-      throw Rejection.notFound("stack %s not found", name);
-    }
-    return stack(sight.state(), name);
-  }
-
-  public static StackList list(ClusterState state) {
+    var state = sight.state();
     var stacks = new TreeMap<String, StackSummary.Builder>();
     Function<String, StackSummary.Builder> named = name -> StackSummary.newBuilder().setName(name);
     Stacks.counts(state, Kinds.SERVICE)
@@ -61,13 +37,16 @@ public final class StackViews {
           .setUpdatedAt(stack.getUpdatedAt());
     }
     var list = StackList.newBuilder();
+    stacks.keySet().removeIf(name -> !sight.seesStack(name));
     stacks.values().forEach(list::addStacks);
     return list.build();
   }
 
-  public static StackStatus status(ClusterState state, StackRequest request, Instant now)
+  /// Returns the status of a revision, as the caller may read it.
+  public static StackStatus status(Sight sight, StackRequest request, Instant now)
       throws Rejection {
-    var stack = stack(state, request.getName());
+    var state = sight.state();
+    var stack = stack(sight, request.getName());
     var revision =
         request.getRevision() == 0 ? Stacks.latest(stack) : revision(stack, request.getRevision());
     var status =
@@ -92,12 +71,14 @@ public final class StackViews {
           status.setMessage("revision %d has taken over".formatted(revision.getNumber() + 1));
       case DEPLOYMENT_STATE_DEPLOYED, DEPLOYMENT_STATE_UNSPECIFIED, UNRECOGNIZED -> {}
     }
-    return status.build();
+    return sight.redacted(stack, status.build());
   }
 
-  public static StackHistory history(ClusterState state, String name) throws Rejection {
+  /// Returns the revisions, as the caller may read them.
+  public static StackHistory history(Sight sight, String name) throws Rejection {
+    var stack = stack(sight, name);
     var history = StackHistory.newBuilder();
-    for (var revision : stack(state, name).getRevisionsList()) {
+    for (var revision : stack.getRevisionsList()) {
       history
           .addRevisionsBuilder()
           .setRevision(revision.getNumber())
@@ -107,7 +88,14 @@ public final class StackViews {
           .setUser(revision.getUser())
           .setRestores(revision.getRestores());
     }
-    return history.build();
+    return sight.redacted(stack, history.build());
+  }
+
+  private static Stack stack(Sight sight, String name) throws Rejection {
+    if (!sight.seesStack(name)) {
+      throw Rejection.notFound("stack %s not found", name);
+    }
+    return stack(sight.state(), name);
   }
 
   static Stack stack(ClusterState state, String name) throws Rejection {

@@ -12,6 +12,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.fact.StackImages;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.sight.Sight;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.FieldChange;
@@ -129,7 +130,7 @@ class StackAdmissionTest extends StackWorld {
     createByHand(docker);
     world.passWorking(ofSeconds(10));
     var task = task("web").getId();
-    assertThat(StackViews.list(world.state()).getStacksList())
+    assertThat(StackViews.list(Sight.all(world.state())).getStacksList())
         .containsExactly(StackSummary.newBuilder().setName("shop").setServices(1).build());
 
     entry("added");

@@ -13,6 +13,7 @@ import dev.skein.manager.admission.Specs;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.model.TaskStates;
@@ -197,7 +198,7 @@ abstract class StackWorld {
 
   StackStatus status(long revision) throws Rejection {
     var request = StackRequest.newBuilder().setName("shop").setRevision(revision);
-    return StackViews.status(world.state(), request.build(), world.now());
+    return StackViews.status(Sight.all(world.state()), request.build(), world.now());
   }
 
   List<String> names() {

@@ -3,10 +3,8 @@ package dev.skein.manager.member;
 import dev.skein.manager.duty.ThreadDuty;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Commit;
-import dev.skein.state.Resync;
 import dev.skein.state.WatchEvent;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
+import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -15,7 +13,7 @@ import org.slf4j.LoggerFactory;
 public final class RoleFollower extends ThreadDuty {
 
   private static final Logger LOG = LoggerFactory.getLogger(RoleFollower.class);
-  private static final long AGAIN_MS = 1_000;
+  private static final Duration RETRY = Duration.ofSeconds(1);
 
   private final ClusterStore store;
   private final ManagerRoster roster;
@@ -53,15 +51,12 @@ public final class RoleFollower extends ThreadDuty {
         cause = cause.getCause();
       }
       LOG.warn("a manager's role cannot be changed yet: {}", cause.getMessage());
-      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(AGAIN_MS));
+      pause(RETRY);
       return false;
     }
   }
 
   private static boolean concernsNodes(WatchEvent event) {
-    return switch (event) {
-      case Resync ignored -> true;
-      case Commit commit -> commit.before().nodes() != commit.after().nodes();
-    };
+    return !(event instanceof Commit commit) || commit.before().nodes() != commit.after().nodes();
   }
 }

@@ -17,7 +17,6 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.PersistentMap;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
@@ -44,12 +43,10 @@ public final class Lookup {
     if (byId != null) {
       return byId;
     }
-    var named = new ArrayList<Node>();
-    for (var node : state.nodes().values()) {
-      if (NodeNames.of(node).equalsIgnoreCase(ref)) {
-        named.add(node);
-      }
-    }
+    var named =
+        state.nodes().values().stream()
+            .filter(node -> NodeNames.of(node).equalsIgnoreCase(ref))
+            .toList();
     if (named.isEmpty()) {
       return byPrefix(Kinds.NODE, ref, state.nodes(), node -> true);
     }
@@ -107,13 +104,7 @@ public final class Lookup {
     if (ref.isEmpty()) {
       throw invalid("no %s was named: give its id or name", kind);
     }
-    var found = new ArrayList<M>();
-    for (var object : objects.valuesWithPrefix(ref)) {
-      if (counts.test(object)) {
-        found.add(object);
-      }
-    }
-    return only(kind, ref, found);
+    return only(kind, ref, objects.valuesWithPrefix(ref).stream().filter(counts).toList());
   }
 
   private static <M extends Message> M only(Kind<M> kind, String ref, List<M> found)

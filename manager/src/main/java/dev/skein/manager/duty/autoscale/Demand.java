@@ -88,12 +88,9 @@ record Demand(
   }
 
   private static boolean isComplete(ClusterState state, Map<String, NodeStats> fresh) {
-    for (var node : state.nodes().values()) {
-      if (NodeStates.isReady(node) && !fresh.containsKey(node.getId())) {
-        return false;
-      }
-    }
-    return true;
+    return state.nodes().values().stream()
+        .filter(NodeStates::isReady)
+        .allMatch(node -> fresh.containsKey(node.getId()));
   }
 
   /// Whether clients use the service or wait for it.

@@ -83,7 +83,7 @@ public final class ServiceExplanation {
     var wrong = new ArrayList<Task>();
     var running = 0;
     var filled = 0;
-    for (var lineage : slots().values()) {
+    for (var lineage : slots()) {
       var filling = lineage.filling();
       if (filling.isEmpty()) {
         continue;
@@ -189,14 +189,12 @@ public final class ServiceExplanation {
             && !(task.getNodeId().isEmpty() && task.getStatus().getErr().isEmpty()));
   }
 
-  private Map<Slot, Lineage> slots() {
+  private List<Lineage> slots() {
     var tasks = new TreeMap<Slot, List<Task>>();
     for (var task : state.tasksOfService(service.getId())) {
       tasks.computeIfAbsent(Slot.of(task), slot -> new ArrayList<>(2)).add(task);
     }
-    var slots = new TreeMap<Slot, Lineage>();
-    tasks.forEach((slot, each) -> slots.put(slot, Lineage.of(each)));
-    return slots;
+    return tasks.values().stream().map(Lineage::of).toList();
   }
 
   private boolean isWell(Task task) {

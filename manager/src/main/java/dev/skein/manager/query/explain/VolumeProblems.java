@@ -20,21 +20,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// What is wrong with the cluster's volumes, and which command helps. Each list is bounded. Pure.
-public final class VolumeProblems {
+public record VolumeProblems(ClusterState state, Instant now) {
   private static final int SHOWN_MAX = 10;
 
   /// Leaves room for the advice in a line of the doctor.
   private static final int REASON_CHARS_MAX = 500;
 
   private static final Duration STOPPED_LONG = Duration.ofMinutes(10);
-
-  private final ClusterState state;
-  private final Instant now;
-
-  public VolumeProblems(ClusterState state, Instant now) {
-    this.state = state;
-    this.now = now;
-  }
 
   /// Explains the failed and overdue backups, and counts those that are too many.
   public List<String> badBackups(List<BackupStates.Status> volumes) {

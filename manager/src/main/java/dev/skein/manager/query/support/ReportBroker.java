@@ -1,6 +1,7 @@
 package dev.skein.manager.query.support;
 
 import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.manager.session.feed.RequestBroker;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -8,7 +9,6 @@ import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.ReportRequest;
 import dev.skein.proto.v1.ReportsGrpc;
 import dev.skein.state.IdSource;
-import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
 import java.util.concurrent.ExecutionException;
@@ -42,14 +42,12 @@ public final class ReportBroker extends ReportsGrpc.ReportsImplBase {
             id -> DispatcherMessage.newBuilder().setReportRequest(request.toBuilder().setId(id)));
     try {
       if (!Answer.await(asked.sent())) {
-        throw Status.NOT_FOUND.withDescription("it has no session with the leader").asException();
+        throw Rejection.notFound("it has no session with the leader");
       }
       return asked.reply().get(Answer.SECONDS_MAX, TimeUnit.SECONDS);
     } catch (TimeoutException | ExecutionException e) {
-      throw Status.NOT_FOUND
-          .withDescription(
-              "it has a session, but sends no report: it hangs or runs an older version")
-          .asException();
+      throw Rejection.notFound(
+          "it has a session, but sends no report: it hangs or runs an older version");
     } finally {
       asked.reply().cancel(false);
     }

@@ -3,10 +3,15 @@ package dev.skein.cli.framework;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Reads the tests of health checks that Docker lacks. Each method throws
+/// Reads the tests of health checks. Each method throws
 /// [IllegalArgumentException] with the form that it wants.
 public final class HealthTests {
   private HealthTests() {}
+
+  /// A line for the shell; "" for no test.
+  public static List<String> shell(String text) {
+    return text.isEmpty() ? List.of() : List.of("CMD-SHELL", text);
+  }
 
   /// `[PORT]/PATH`.
   public static List<String> http(String text) {

@@ -8,6 +8,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Mounts;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Ports;
+import dev.skein.model.SecurityOption;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerInfo;
@@ -37,6 +38,13 @@ import java.util.stream.Stream;
 /// [IllegalArgumentException].
 final class RunOptions {
   private static final Pattern PORT = Pattern.compile("([0-9]{1,5})(?:/(tcp|udp|sctp))?");
+
+  /// Docker's client sends the text of a seccomp profile, not its path.
+  private static final Pattern SECURITY_OPTION =
+      Pattern.compile(
+          "no-new-privileges([=:](true|false))?|(apparmor|seccomp)[=:]unconfined|seccomp=\\{.*",
+          Pattern.DOTALL);
+
   private static final int PORT_MAX = 65_535;
   private static final int PORTS_MAX = 1024;
   private static final Duration PROBE_TIME_MIN = Duration.ofMillis(100);
@@ -160,19 +168,20 @@ final class RunOptions {
 
   private static Privileges privileges(List<String> options) {
     var privileges = Privileges.newBuilder();
-    for (var option : options) {
-      switch (option.replaceFirst("[:=]", "=")) {
-        case "no-new-privileges", "no-new-privileges=true" -> privileges.setNoNewPrivileges(true);
-        case "no-new-privileges=false" -> privileges.setNoNewPrivileges(false);
-        case "apparmor=unconfined" -> privileges.getAppArmorBuilder().setMode("disabled");
-        case "seccomp=unconfined" -> privileges.getSeccompBuilder().setMode("unconfined");
-        default -> {
-          require(option.startsWith("seccomp={"), "--security-opt " + option + " is not supported");
-          privileges
-              .getSeccompBuilder()
-              .setMode("custom")
-              .setProfile(ByteString.copyFromUtf8(option.substring(option.indexOf('{'))));
+    for (var text : options) {
+      require(
+          SECURITY_OPTION.matcher(text).matches(), "--security-opt " + text + " is not supported");
+      var option = SecurityOption.parse(text);
+      switch (option.name()) {
+        case SecurityOption.APPARMOR ->
+            privileges.getAppArmorBuilder().setMode(option.appArmorMode());
+        case SecurityOption.SECCOMP -> {
+          var seccomp = privileges.getSeccompBuilder().setMode(option.seccompMode());
+          if (option.hasSeccompProfile()) {
+            seccomp.setProfile(ByteString.copyFromUtf8(option.value()));
+          }
         }
+        default -> privileges.setNoNewPrivileges(option.value().equals("true"));
       }
     }
     return privileges.build();

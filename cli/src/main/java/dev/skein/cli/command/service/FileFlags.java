@@ -12,6 +12,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
+import dev.skein.cli.option.ListEditor;
 import dev.skein.cli.value.FileOption;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -46,8 +47,7 @@ public final class FileFlags {
   /// Applies the options to a service's spec; asks the daemon for the latest versions.
   static void apply(JsonObject spec, Arguments arguments, EngineClient client) throws IOException {
     for (String noun : NOUNS) {
-      List<FileOption> added =
-          arguments.all(arguments.has(noun) ? noun : noun + "-add", FileOption.class);
+      List<FileOption> added = ListEditor.added(arguments, noun, FileOption.class);
       if (added.isEmpty() && !arguments.has(noun + "-rm")) {
         continue;
       }

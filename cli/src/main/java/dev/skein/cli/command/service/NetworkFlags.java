@@ -8,43 +8,27 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
+import dev.skein.cli.option.ListEditor;
+import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
 
 /// The options by which services join networks.
 final class NetworkFlags {
-  private static final Flag NETWORK =
+  static final Flag NETWORK =
       Flag.list("network", "network", "Join a network: NAME[,alias=ALIAS]...")
           .reading(NetworkFlags::attachment);
-  private static final Flag ALIAS =
-      Flag.list("alias", "name", "Add a DNS name of the service in all its networks");
-  private static final Flag ENDPOINT_MODE =
-      Flag.choice(
-              "endpoint-mode",
-              "What the service's name resolves to: a virtual IP, or all ready tasks",
-              "vip",
-              "dnsrr")
-          .byDefault("vip");
 
   private NetworkFlags() {}
-
-  static List<Flag> create() {
-    return List.of(NETWORK, ALIAS, ENDPOINT_MODE);
-  }
 
   static List<Flag> update() {
     return List.of(
         NETWORK.named("network-add", NETWORK.description()),
-        Flag.list("network-rm", "list", "Leave a network"),
-        ALIAS.named("alias-add", ALIAS.description()),
-        Flag.list("alias-rm", "name", "Remove a DNS name of the service"),
-        ENDPOINT_MODE);
+        Flag.list("network-rm", "list", "Leave a network"));
   }
 
   private static JsonObject attachment(String text) {
@@ -71,19 +55,11 @@ final class NetworkFlags {
   /// Applies all options but `--network-rm`. The daemon replaces names by ids.
   static void apply(JsonObject spec, Arguments arguments) {
     JsonArray networks = Json.array(spec, "TaskTemplate.Networks");
-    arguments.all("network", JsonObject.class).forEach(networks::add);
-    arguments.all("network-add", JsonObject.class).forEach(networks::add);
+    ListEditor.added(arguments, "network", JsonObject.class).forEach(networks::add);
     if (!networks.isEmpty()) {
       Json.make(spec, "TaskTemplate").add("Networks", networks);
     }
-    Set<String> aliases = new LinkedHashSet<>(Json.texts(spec, "Aliases"));
-    arguments.remove("alias-rm", aliases::remove);
-    aliases.addAll(arguments.texts("alias"));
-    aliases.addAll(arguments.texts("alias-add"));
-    if (spec.has("Aliases") || !aliases.isEmpty()) {
-      Json.set(spec, "Aliases", List.copyOf(aliases));
-    }
-    arguments.copy("endpoint-mode", spec, "EndpointSpec.Mode");
+    ServiceOptions.NETWORK_OPTIONS.edit(spec, arguments);
   }
 
   /// Applies `--network-rm`. An id works even if the network no longer exists.
@@ -134,7 +110,6 @@ final class NetworkFlags {
       Json.texts(each, "Aliases").forEach(alias -> line.append(", alias ").append(alias));
       sheet.item(line.toString());
     }
-    sheet.section("Aliases");
-    Json.texts(service, "Spec.Aliases").forEach(sheet::item);
+    ServiceOptions.NETWORK_OPTIONS.show("Aliases", Json.object(service, "Spec"), sheet);
   }
 }

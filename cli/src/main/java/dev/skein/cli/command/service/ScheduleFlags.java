@@ -8,40 +8,17 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.option.ServiceOptions;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The options for a job's schedule, and its display.
+/// The rules that span the flags of a job's schedule, and the schedule's display.
 final class ScheduleFlags {
-  private static final Flag SCHEDULE =
-      Flag.string(
-          "schedule",
-          "cron",
-          "When a job runs: five cron fields, or six with the second first, or @daily and the"
-              + " like");
-  private static final Flag TIMEZONE =
-      Flag.string(
-          "schedule-timezone",
-          "zone",
-          "Time zone of the schedule, for example Europe/Berlin; UTC by default");
-  private static final Flag CONCURRENCY =
-      Flag.choice("concurrency", "Policy for overlapping runs", "forbid", "allow", "replace")
-          .byDefault("forbid");
+  static final Flag REMOVE =
+      Flag.bool("schedule-rm", "Remove the schedule; the job then runs when forced");
 
   private ScheduleFlags() {}
-
-  static List<Flag> create() {
-    return List.of(SCHEDULE, TIMEZONE, CONCURRENCY);
-  }
-
-  static List<Flag> update() {
-    return List.of(
-        SCHEDULE,
-        TIMEZONE,
-        CONCURRENCY,
-        Flag.bool("schedule-rm", "Remove the schedule; the job then runs when forced"));
-  }
 
   /// Applies the options to a service's spec.
   static void apply(JsonObject spec, Arguments arguments) {
@@ -53,17 +30,12 @@ final class ScheduleFlags {
         arguments.warn("--schedule-rm removes nothing: the service has no schedule");
       }
     }
-    text(spec, "Expression", arguments, "schedule");
-    text(spec, "Timezone", arguments, "schedule-timezone");
-    text(spec, "Concurrency", arguments, "concurrency");
-  }
-
-  private static void text(JsonObject spec, String field, Arguments arguments, String flag) {
-    if (arguments.has(flag) && !flag.equals("schedule") && Json.at(spec, "Schedule") == null) {
+    List<String> given = ServiceOptions.SCHEDULE_OPTIONS.given(arguments);
+    if (!given.isEmpty() && !arguments.has("schedule") && Json.at(spec, "Schedule") == null) {
       throw new UsageException(
-          "--" + flag + " is of a job's schedule: give it one with --schedule");
+          "--" + given.getFirst() + " is of a job's schedule: give it one with --schedule");
     }
-    arguments.copy(flag, spec, "Schedule." + field);
+    ServiceOptions.SCHEDULE_OPTIONS.edit(spec, arguments);
   }
 
   /// The time until a scheduled job's next run, as text; null without a schedule.
@@ -84,11 +56,7 @@ final class ScheduleFlags {
       return;
     }
     sheet.heading("Schedule");
-    sheet.inner("Expression", Json.text(service, "Spec.Schedule.Expression"));
-    String zone = Json.text(service, "Spec.Schedule.Timezone");
-    sheet.inner("Time Zone", zone.isEmpty() ? "UTC" : zone);
-    String concurrency = Json.text(service, "Spec.Schedule.Concurrency");
-    sheet.inner("Concurrency", concurrency.isEmpty() ? "forbid" : concurrency);
+    ServiceOptions.SCHEDULE_OPTIONS.show(Json.object(service, "Spec"), sheet);
     String next = Json.text(service, "JobStatus.NextExecution");
     sheet.inner("Next Run", next.isEmpty() ? "none: suspended" : next);
     String last = Json.text(service, "JobStatus.LastExecution");

@@ -10,17 +10,14 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.option.ServiceOptions;
 import java.io.IOException;
-import java.util.Map;
+import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /// `skein service autoscale`
 final class ServiceAutoscale {
-  private static final Map<String, String> TARGETS =
-      Map.of(
-          "target-cpu", "TargetCPU",
-          "target-connections", "TargetConnections",
-          "target-rps", "TargetRPS");
 
   private ServiceAutoscale() {}
 
@@ -30,30 +27,8 @@ final class ServiceAutoscale {
             "Scale a service with its load, within bounds."
                 + " Without options, show how it is scaled. With --min 0 it has no tasks while"
                 + " nobody uses it; the first connections then wait until one is ready.")
-        .flags(
-            Flag.uint("min", "Least number of tasks").byDefault("1"),
-            Flag.uint("max", "Greatest number of tasks"),
-            Flag.of(
-                "target-cpu",
-                "percent",
-                "CPU that a task should use, of what it reserves, else of its limit, else of one"
-                    + " CPU",
-                ServiceAutoscale::readPercent),
-            Flag.of(
-                "target-connections",
-                "decimal",
-                "Open connections for each task; at routes, requests under way",
-                ServiceAutoscale::readTarget),
-            Flag.of(
-                "target-rps",
-                "decimal",
-                "Requests per second for each task at routes and at ports with app=http; at other"
-                    + " ports, new connections",
-                ServiceAutoscale::readTarget),
-            Flag.duration("scale-down-delay", "Time of low load before scaling down")
-                .byDefault("5m"),
-            Flag.duration("scale-up-delay", "Time of high load before scaling up").byDefault("0s"),
-            Flag.bool("off", "Stop autoscaling"))
+        .flags(ServiceOptions.AUTOSCALE_OPTIONS.flags(true))
+        .flags(Flag.bool("off", "Stop autoscaling"))
         .naming(Naming.SERVICES)
         .examples(
             "skein service autoscale --min 2 --max 20 --target-cpu 70% web",
@@ -76,7 +51,7 @@ final class ServiceAutoscale {
             JsonObject service = ServiceCommands.require(client, name);
             JsonObject spec = Json.make(service, "Spec");
             if (changes) {
-              edit(Json.make(spec, "Autoscale"), arguments);
+              edit(spec, arguments);
             } else {
               spec.remove("Autoscale");
             }
@@ -90,15 +65,13 @@ final class ServiceAutoscale {
     return ExitCode.SUCCESS;
   }
 
-  private static void edit(JsonObject autoscale, Arguments arguments) {
-    arguments.copy("min", autoscale, "Min");
-    arguments.copy("max", autoscale, "Max");
-    arguments.copy("scale-down-delay", autoscale, "ScaleDownDelay");
-    arguments.copy("scale-up-delay", autoscale, "ScaleUpDelay");
-    if (TARGETS.keySet().stream().anyMatch(arguments::has)) {
-      TARGETS.values().forEach(autoscale::remove);
+  /// New targets replace all old ones.
+  private static void edit(JsonObject spec, Arguments arguments) {
+    JsonObject autoscale = Json.make(spec, "Autoscale");
+    if (Stream.of("target-cpu", "target-connections", "target-rps").anyMatch(arguments::has)) {
+      List.of("TargetCPU", "TargetConnections", "TargetRPS").forEach(autoscale::remove);
     }
-    TARGETS.forEach((flag, field) -> arguments.copy(flag, autoscale, field));
+    ServiceOptions.AUTOSCALE_OPTIONS.edit(spec, arguments);
   }
 
   /// A service's autoscaling settings, in one or two lines.
@@ -119,13 +92,5 @@ final class ServiceAutoscale {
   private static String target(JsonObject autoscale, String field, String words) {
     String number = Json.text(autoscale, field).replaceFirst("\\.0$", "");
     return number.isEmpty() ? "" : ", " + number + words;
-  }
-
-  private static Double readPercent(String text) {
-    return readTarget(text.endsWith("%") ? text.substring(0, text.length() - 1) : text);
-  }
-
-  private static Double readTarget(String text) {
-    return Flag.readDecimal(text, Double.MIN_VALUE, Double.MAX_VALUE, "more than 0");
   }
 }

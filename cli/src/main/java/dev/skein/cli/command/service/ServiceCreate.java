@@ -12,11 +12,8 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.ServiceProgress;
-import dev.skein.cli.value.KeyValue;
 import dev.skein.model.RuntimeKind;
 import java.io.IOException;
-import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 
 /// `skein service create`
@@ -66,7 +63,6 @@ final class ServiceCreate {
   static JsonObject spec(CommandContext context, Arguments arguments) throws IOException {
     JsonObject spec = new JsonObject();
     spec.addProperty("Name", arguments.text("name", ""));
-    ServiceSpecEdit edit = new ServiceSpecEdit(spec, arguments);
     List<String> words = arguments.positional();
     RuntimeKind runtime = runtime(arguments);
     if (runtime != RuntimeKind.DEFAULT) {
@@ -90,12 +86,8 @@ final class ServiceCreate {
       case "replicated-job" -> Json.make(spec, "Mode.ReplicatedJob");
       case null, default -> ServiceSpecEdit.setReplicas(spec, 1);
     }
-    edit.applyCommon();
-    edit.addLabels("label", "container-label");
-    edit.addEnvironment(environment(context, arguments, edit));
-    edit.constraints("constraint", "constraint-rm");
-    edit.preferences("placement-pref", "placement-pref-rm");
-    edit.addPorts("publish");
+    ServiceSpecEdit.apply(spec, arguments);
+    ServiceSpecEdit.addEnvironment(spec, arguments, context.environment());
     return spec;
   }
 
@@ -110,16 +102,5 @@ final class ServiceCreate {
       }
     }
     return chosen;
-  }
-
-  // Variables from files come first, so that --env overrides them.
-  private static List<String> environment(
-      CommandContext context, Arguments arguments, ServiceSpecEdit edit) throws IOException {
-    List<String> variables = new ArrayList<>();
-    for (String file : arguments.texts("env-file")) {
-      variables.addAll(KeyValue.environmentFile(Path.of(file), context.environment()));
-    }
-    variables.addAll(edit.environment("env", context.environment()));
-    return variables;
   }
 }

@@ -111,10 +111,9 @@ public final class ServiceUpdate {
 
   /// Applies the options to the spec.
   static void edit(
-      CommandContext context, JsonObject spec, Arguments arguments, List<String> command) {
-    ServiceSpecEdit edit = new ServiceSpecEdit(spec, arguments);
-    arguments.copy("image", spec, CONTAINER + "Image");
-    edit.applyCommon();
+      CommandContext context, JsonObject spec, Arguments arguments, List<String> command)
+      throws IOException {
+    ServiceSpecEdit.apply(spec, arguments);
     if (!command.isEmpty()) {
       if (arguments.has("args") || arguments.has("entrypoint")) {
         throw new UsageException("--args and --entrypoint do not go with a new command");
@@ -126,14 +125,7 @@ public final class ServiceUpdate {
       Json.set(spec, CONTAINER + "Command", command.subList(0, 1));
       Json.set(spec, CONTAINER + "Args", command.subList(1, command.size()));
     }
-    edit.removeLabels();
-    edit.addLabels("label-add", "container-label-add");
-    edit.removeEnvironment();
-    edit.addEnvironment(edit.environment("env-add", context.environment()));
-    edit.constraints("constraint-add", "constraint-rm");
-    edit.preferences("placement-pref-add", "placement-pref-rm");
-    edit.removePorts();
-    edit.addPorts("publish-add");
+    ServiceSpecEdit.addEnvironment(spec, arguments, context.environment());
     if (arguments.is("force")) {
       JsonObject template = Json.make(spec, "TaskTemplate");
       template.addProperty("ForceUpdate", Json.number(template, "ForceUpdate", 0) + 1);

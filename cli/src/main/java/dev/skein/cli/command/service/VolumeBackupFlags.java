@@ -7,58 +7,29 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.option.ServiceOptions;
 import dev.skein.model.BackupSettings;
-import dev.skein.model.CommandWords;
 import dev.skein.model.GoDuration;
 import dev.skein.proto.v1.VolumeBackupConfig;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
-/// The options for the backups of a service's volumes, and their display.
+/// The rules that span the flags of a service's volume backups, and the backups' display.
 final class VolumeBackupFlags {
   private static final String SETTING = "VolumeBackup";
   private static final List<String> PERIODS = List.of("last", "daily", "weekly", "monthly");
-  private static final List<Flag> FLAGS =
-      List.of(
-          Flag.string(
-              "backup-repository",
-              "name",
-              "Back the volumes up to this repository; by default the only one"),
-          Flag.string(
-              "backup-schedule", "cron", "When the volumes are backed up; empty for by hand only"),
-          Flag.string("backup-timezone", "zone", "Time zone of that schedule").byDefault("UTC"),
-          Flag.choice(
-                  "backup-consistency",
-                  "Freeze or stop the task during a backup, or run a command in it first",
-                  "freeze",
-                  "stop",
-                  "command")
-              .byDefault("freeze"),
-          Flag.duration("backup-pause-limit", "How long a backup may freeze or stop the task")
-              .byDefault("10s, or 2m with stop"),
-          Flag.of(
-              "backup-command",
-              "command",
-              "Run this in the task before a backup, such as a dump into the volume",
-              CommandWords::split),
-          Flag.of(
-                  "backup-keep",
-                  "counts",
-                  "Which snapshots stay: last=N,daily=N,weekly=N,monthly=N, or all",
-                  VolumeBackupFlags::retention)
-              .byDefault("all"));
+  static final Flag KEEP =
+      Flag.of(
+              "backup-keep",
+              "counts",
+              "Which snapshots stay: last=N,daily=N,weekly=N,monthly=N, or all",
+              VolumeBackupFlags::retention)
+          .byDefault("all");
+
+  static final Flag REMOVE =
+      Flag.bool("backup-rm", "Stop backing up the volumes; their snapshots stay");
 
   private VolumeBackupFlags() {}
-
-  static List<Flag> create() {
-    return FLAGS;
-  }
-
-  static List<Flag> update() {
-    var flags = new ArrayList<>(FLAGS);
-    flags.add(Flag.bool("backup-rm", "Stop backing up the volumes; their snapshots stay"));
-    return flags;
-  }
 
   /// The setting's fields for `last=3,daily=7`.
   static JsonObject retention(String text) {
@@ -86,7 +57,11 @@ final class VolumeBackupFlags {
 
   /// Applies the options to a service's spec.
   static void apply(JsonObject spec, Arguments arguments) {
-    var given = FLAGS.stream().map(Flag::name).filter(arguments::has).findFirst();
+    var given =
+        Stream.concat(
+                ServiceOptions.BACKUP_OPTIONS.given(arguments).stream(), Stream.of(KEEP.name()))
+            .filter(arguments::has)
+            .findFirst();
     if (arguments.is("backup-rm")) {
       if (given.isPresent()) {
         throw new UsageException("--" + given.get() + " and --backup-rm do not go together");
@@ -108,12 +83,7 @@ final class VolumeBackupFlags {
     if (arguments.has("backup-schedule") && arguments.text("backup-schedule", "").isEmpty()) {
       setting.remove("Timezone");
     }
-    arguments.copy("backup-repository", setting, "Repository");
-    arguments.copy("backup-schedule", setting, "Schedule");
-    arguments.copy("backup-timezone", setting, "Timezone");
-    arguments.copy("backup-consistency", setting, "Consistency");
-    arguments.copy("backup-command", setting, "Command");
-    arguments.copy("backup-pause-limit", setting, "PauseLimit");
+    ServiceOptions.BACKUP_OPTIONS.edit(spec, arguments);
     for (var counts : arguments.all("backup-keep", JsonObject.class)) {
       PERIODS.forEach(period -> setting.remove(field(period)));
       setting.asMap().putAll(counts.asMap());
@@ -127,10 +97,7 @@ final class VolumeBackupFlags {
     }
     var setting = ProtoJson.fromAnswer(json, VolumeBackupConfig.getDefaultInstance());
     sheet.heading("Volume Backup");
-    sheet.inner("Repository", setting.getRepository());
-    var schedule = setting.getSchedule();
-    sheet.inner("Schedule", schedule.isEmpty() ? "none: by hand only" : schedule);
-    sheet.innerIf("Time Zone", setting.getTimezone());
+    ServiceOptions.BACKUP_OPTIONS.show(spec, sheet);
     sheet.inner("Consistency", BackupSettings.word(BackupSettings.consistency(setting)));
     sheet.innerIf("Command", String.join(" ", setting.getCommandList()));
     if (setting.hasPauseLimit()) {

@@ -7,7 +7,6 @@ import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.command.service.PlacementFlags;
 import dev.skein.cli.command.service.Rebalance;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
@@ -72,7 +71,11 @@ public final class SwarmCommands {
       Flag.duration("ephemeral-after", "How long an ephemeral worker is down before it is removed")
           .byDefault("10m");
   private static final Flag STRATEGY =
-      PlacementFlags.strategy("How tasks of services that name no strategy are placed");
+      Flag.choice(
+          "placement-strategy",
+          "How tasks of services that name no strategy are placed",
+          "spread",
+          "binpack");
 
   private SwarmCommands() {}
 

@@ -2,6 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.image.Build;
 import dev.skein.cli.image.Shipment;
 import dev.skein.manager.admission.SpecCheck;
@@ -39,7 +40,7 @@ public record Conversion(
 
   /// The same for a cluster that may have volumes of the project's relative binds.
   public static Conversion of(Project project, Problems problems, BindReport cluster) {
-    var root = Setting.root(project.root(), problems);
+    var root = Setting.root(project, problems);
     // Checked first, because some rules compare each service with all others.
     var services = root.get("services");
     if (services.entries().size() > SpecCheck.STACK_SERVICES) {
@@ -51,7 +52,7 @@ public record Conversion(
   }
 
   public static boolean hasRelativeBinds(Project project) {
-    return !RelativeBinds.of(Setting.root(project.root(), new Problems())).isEmpty();
+    return !RelativeBinds.of(Setting.root(project, new Problems())).isEmpty();
   }
 
   /// How the name of the image or volume for a path of the project ends.

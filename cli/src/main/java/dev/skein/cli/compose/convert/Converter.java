@@ -1,5 +1,7 @@
 package dev.skein.cli.compose.convert;
 
+import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.option.ContainerTypes;
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.model.ComposeOnly;
 import dev.skein.model.RuntimeKind;
@@ -94,8 +96,10 @@ final class Converter {
             .setName(Conversion.serviceName(namespace.stack(), service.name()))
             .putAllLabels(namespace.labels(service.get("deploy").get("labels").pairs()))
             .putLabels(Conversion.IMAGE_LABEL, image);
+    ContainerKeys.map(service, spec);
     var container =
-        ContainerKeys.map(service, namespace.project().directory())
+        spec.getTaskTemplateBuilder()
+            .getContainerSpecBuilder()
             .setImage(images.resolve(image))
             .putAllLabels(namespace.labels(service.get("labels").pairs()));
     for (var secret : secrets.references(service)) {
@@ -112,17 +116,14 @@ final class Converter {
     if (runtime != RuntimeKind.DEFAULT) {
       spec.getTaskTemplateBuilder().setRuntime(runtime.id());
     }
-    spec.getTaskTemplateBuilder().setContainerSpec(container);
     var job = links.isAwaited(service) || service.get(SkeinKeys.KEY).get("schedule").isSet();
     DeployKeys.map(service, job, root.get("services"), spec);
     networks.map(service, spec);
     mounts.map(service, spec);
     if (runtime == RuntimeKind.VM) {
-      new VmKeys(namespace.project(), mounts)
-          .map(service.get(SkeinKeys.KEY).get("vm"), spec.getTaskTemplateBuilder());
+      new VmKeys(mounts).map(service, spec);
     }
-    new VmKeys(namespace.project(), mounts)
-        .mapRoot(service.get(SkeinKeys.KEY), spec.getTaskTemplateBuilder());
+    new VmKeys(mounts).mapRoot(service.get(SkeinKeys.KEY), spec.getTaskTemplateBuilder());
     SkeinKeys.map(service, spec);
     spec.addAllRoutes(RouteKeys.map(service, secrets));
     var own = composeOnly(service);
@@ -183,7 +184,7 @@ final class Converter {
         .clearCommand()
         .clearArgs()
         .addAllArgs(hook.get("command").texts())
-        .addAllEnv(ContainerKeys.environment(hook.get("environment")))
+        .addAllEnv(ContainerTypes.environment(hook.get("environment")))
         .clearHostname()
         .clearLabels()
         .putAllLabels(namespace.labels(Map.of()))

@@ -1,30 +1,21 @@
 package dev.skein.cli.compose.convert;
 
-import static dev.skein.cli.compose.convert.Setting.require;
+import static dev.skein.cli.compose.model.Setting.require;
 
-import dev.skein.cli.framework.Flag;
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.model.ContainerSettings;
-import dev.skein.model.Defaults;
-import dev.skein.model.Quantity;
 import dev.skein.proto.v1.ContainerSpec;
-import dev.skein.proto.v1.EndpointMode;
-import dev.skein.proto.v1.FailureAction;
-import dev.skein.proto.v1.GenericLimits;
+import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.GlobalJob;
 import dev.skein.proto.v1.GlobalMode;
-import dev.skein.proto.v1.Placement;
 import dev.skein.proto.v1.Platform;
-import dev.skein.proto.v1.ResourceRequirements;
-import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.ServiceMode;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateConfig;
-import dev.skein.proto.v1.UpdateOrder;
-import java.util.List;
-import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
 /// Maps a service's `deploy`, and the older keys that say the same. `deploy` wins.
@@ -41,9 +32,15 @@ final class DeployKeys {
     var deploy = service.get("deploy");
     spec.setMode(mode(service, job));
     var task = spec.getTaskTemplateBuilder();
-    task.setResources(resources(service)).setPlacement(placement(service));
+    resources(service, spec);
+    var placement = task.getPlacementBuilder();
+    OptionKeys.map(service, "deploy.placement", spec);
+    if (!service.get("platform").text().isEmpty()) {
+      service.get("platform").read(DeployKeys::platform).ifPresent(placement::addPlatforms);
+    }
     if (deploy.get("restart_policy").isSet()) {
-      task.setRestartPolicy(restartPolicy(deploy.get("restart_policy")));
+      task.setRestartPolicy(RestartPolicy.getDefaultInstance());
+      OptionKeys.map(service, "deploy.restart_policy", spec);
     } else {
       // A job of Docker's stack files is tried again; a service of Compose is not.
       var once = job && !deploy.get("mode").text().endsWith("-job");
@@ -53,16 +50,14 @@ final class DeployKeys {
     var logging = service.get("logging");
     if (logging.isSet()) {
       var driver = task.getLogDriverBuilder();
-      driver.setName(logging.get("driver").text()).putAllOptions(logging.get("options").pairs());
+      OptionKeys.map(service, "logging", spec);
       logging.check(
           () -> ContainerSettings.check(ContainerSpec.getDefaultInstance(), driver.build()));
     }
-    deploy
-        .get("endpoint_mode")
-        .choice(EndpointMode.values())
-        .ifPresent(spec.getEndpointSpecBuilder()::setMode);
-    rollout(deploy.get("update_config"), spec).ifPresent(spec::setUpdateConfig);
-    rollout(deploy.get("rollback_config"), spec).ifPresent(spec::setRollbackConfig);
+    spec.mergeEndpointSpec(EndpointSpec.getDefaultInstance());
+    OptionKeys.map(service, "deploy", spec);
+    rollout(service, "deploy.update_config", spec, spec::setUpdateConfig);
+    rollout(service, "deploy.rollback_config", spec, spec::setRollbackConfig);
   }
 
   static boolean isJob(ServiceSpec.Builder spec) {
@@ -97,64 +92,21 @@ final class DeployKeys {
     return mode;
   }
 
-  private static ResourceRequirements.Builder resources(Setting service) {
-    var given = service.get("deploy").get("resources");
-    var limits = GenericLimits.newBuilder();
-    var period = service.get("cpu_period").count().filter(each -> each > 0).orElse(CPU_PERIOD);
-    service
-        .get("cpu_quota")
-        .integer()
-        .filter(quota -> quota > 0)
-        .ifPresent(quota -> limits.setNanoCpus(Math.round(1e9 * quota / period)));
-    for (var cpus : List.of(service.get("cpus"), given.get("limits").get("cpus"))) {
-      cpus.read(Quantity::nanoCpus).ifPresent(limits::setNanoCpus);
+  private static void resources(Setting service, ServiceSpec.Builder spec) {
+    var resources = spec.getTaskTemplateBuilder().getResourcesBuilder();
+    if (!service.get("cpus").isSet() && !service.at("deploy.resources.limits.cpus").isSet()) {
+      var period = service.get("cpu_period").count().filter(each -> each > 0).orElse(CPU_PERIOD);
+      var quota = service.get("cpu_quota").integer().filter(each -> each > 0).orElse(0L);
+      resources.getLimitsBuilder().setNanoCpus(Math.round(1e9 * quota / period));
     }
-    for (var memory : List.of(service.get("mem_limit"), given.get("limits").get("memory"))) {
-      memory
-          .read(text -> text.equals("-1") ? 0 : Quantity.bytes(text))
-          .ifPresent(limits::setMemoryBytes);
+    OptionKeys.map(service, "deploy.resources.limits", spec);
+    OptionKeys.map(service, "deploy.resources.reservations", spec);
+    if (resources.getLimits().getSerializedSize() == 0) {
+      resources.clearLimits();
     }
-    for (var pids : List.of(service.get("pids_limit"), given.get("limits").get("pids"))) {
-      pids.integer().ifPresent(most -> limits.setPids(Math.max(0, most)));
+    if (resources.getReservations().getSerializedSize() == 0) {
+      resources.clearReservations();
     }
-    var reservations = given.get("reservations");
-    var reserved = Resources.newBuilder();
-    reservations.get("cpus").read(Quantity::nanoCpus).ifPresent(reserved::setNanoCpus);
-    for (var memory : List.of(service.get("mem_reservation"), reservations.get("memory"))) {
-      memory.read(Quantity::bytes).ifPresent(reserved::setMemoryBytes);
-    }
-    for (var generic : reservations.get("generic_resources").items()) {
-      var discrete = generic.get("discrete_resource_spec");
-      reserved
-          .addGenericResourcesBuilder()
-          .getDiscreteResourceSpecBuilder()
-          .setKind(discrete.get("kind").text())
-          .setValue(discrete.get("value").count().orElse(0L));
-    }
-    var resources = ResourceRequirements.newBuilder();
-    if (limits.build().getSerializedSize() > 0) {
-      resources.setLimits(limits);
-    }
-    if (reserved.build().getSerializedSize() > 0) {
-      resources.setReservations(reserved);
-    }
-    return resources;
-  }
-
-  private static Placement.Builder placement(Setting service) {
-    var given = service.get("deploy").get("placement");
-    var placement = Placement.newBuilder().addAllConstraints(given.get("constraints").texts());
-    for (var preference : given.get("preferences").items()) {
-      placement
-          .addPreferencesBuilder()
-          .getSpreadBuilder()
-          .setSpreadDescriptor(preference.get("spread").text());
-    }
-    given.get("max_replicas_per_node").count().ifPresent(placement::setMaxReplicas);
-    if (!service.get("platform").text().isEmpty()) {
-      service.get("platform").read(DeployKeys::platform).ifPresent(placement::addPlatforms);
-    }
-    return placement;
   }
 
   private static Platform platform(String text) {
@@ -164,15 +116,6 @@ final class DeployKeys {
         .setOs(parts[0])
         .setArchitecture(parts.length > 1 ? parts[1] : "")
         .build();
-  }
-
-  private static RestartPolicy.Builder restartPolicy(Setting given) {
-    var policy = RestartPolicy.newBuilder();
-    given.get("condition").choice(RestartCondition.values()).ifPresent(policy::setCondition);
-    given.get("delay").duration().ifPresent(policy::setDelay);
-    given.get("max_attempts").count().ifPresent(policy::setMaxAttempts);
-    given.get("window").duration().ifPresent(policy::setWindow);
-    return policy;
   }
 
   /// Whether a service without `restart` is restarted even after exit code 0: its own `deploy` has
@@ -201,21 +144,14 @@ final class DeployKeys {
     }
   }
 
-  private static Optional<UpdateConfig> rollout(Setting given, ServiceSpec.Builder spec) {
-    if (!given.isSet()) {
-      return Optional.empty();
-    }
-    if (isJob(spec)) {
+  private static void rollout(
+      Setting service, String key, ServiceSpec.Builder spec, Consumer<UpdateConfig> setter) {
+    var given = service.at(key);
+    if (given.isSet() && isJob(spec)) {
       given.warn("has no effect on a job, which runs anew when it changes");
-      return Optional.empty();
+    } else if (given.isSet()) {
+      setter.accept(UpdateConfig.getDefaultInstance());
+      OptionKeys.map(service, key, spec);
     }
-    var config = UpdateConfig.newBuilder();
-    config.setParallelism(given.get("parallelism").count().orElse(Defaults.UPDATE_PARALLELISM));
-    given.get("delay").positiveDuration().ifPresent(config::setDelay);
-    given.get("monitor").positiveDuration().ifPresent(config::setMonitor);
-    given.get("failure_action").choice(FailureAction.values()).ifPresent(config::setFailureAction);
-    given.get("max_failure_ratio").read(Flag::readRatio).ifPresent(config::setMaxFailureRatio);
-    given.get("order").choice(UpdateOrder.values()).ifPresent(config::setOrder);
-    return Optional.of(config.build());
   }
 }

@@ -1,6 +1,7 @@
 package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.model.LetterCase;
 import java.util.Map;
 import java.util.TreeMap;

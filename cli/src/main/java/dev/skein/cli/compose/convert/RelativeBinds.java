@@ -3,6 +3,7 @@ package dev.skein.cli.compose.convert;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.framework.Failures;
 import dev.skein.cli.image.Shipment;
 import dev.skein.cli.image.ShipmentFiles;

@@ -1,5 +1,6 @@
 package dev.skein.cli.compose.convert;
 
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.model.RouteText;
 import dev.skein.model.Routes;

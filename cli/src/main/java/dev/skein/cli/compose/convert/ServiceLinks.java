@@ -1,5 +1,6 @@
 package dev.skein.cli.compose.convert;
 
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Dependency;

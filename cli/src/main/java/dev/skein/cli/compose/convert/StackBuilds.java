@@ -1,6 +1,8 @@
 package dev.skein.cli.compose.convert;
 
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.image.Build;
+import dev.skein.cli.option.ContainerTypes;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.GoDuration;
 import dev.skein.model.ImageName;
@@ -251,8 +253,8 @@ final class StackBuilds {
         .get("extra_hosts")
         .texts()
         .forEach(host -> options.add("--add-host=" + host.replaceFirst("=", ":")));
-    for (var limit : ContainerKeys.ulimits(build.get("ulimits"))) {
-      options.add("--ulimit=" + limit.getName() + "=" + limit.getSoft() + ":" + limit.getHard());
+    for (var limit : ContainerTypes.ulimits(build.get("ulimits"))) {
+      options.add("--ulimit=" + ContainerTypes.ulimitText(limit));
     }
     return options;
   }

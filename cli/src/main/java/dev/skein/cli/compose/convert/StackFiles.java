@@ -1,6 +1,7 @@
 package dev.skein.cli.compose.convert;
 
 import com.google.protobuf.ByteString;
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.framework.Failures;
 import dev.skein.model.TextFile;
 import dev.skein.proto.v1.ConfigSpec;

@@ -1,8 +1,9 @@
 package dev.skein.cli.compose.convert;
 
-import static dev.skein.cli.compose.convert.Setting.require;
+import static dev.skein.cli.compose.model.Setting.require;
 
 import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.Setting;
 import dev.skein.model.Mounts;
 import dev.skein.model.Quantity;
 import dev.skein.model.SharedVolumes;

@@ -6,6 +6,8 @@ import static dev.skein.cli.compose.convert.Conversion.STACK_LABEL;
 import com.google.protobuf.ByteString;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
+import dev.skein.cli.compose.model.Block;
+import dev.skein.cli.compose.model.Fields;
 import dev.skein.model.Cidr;
 import dev.skein.model.ComposeOnly;
 import dev.skein.model.Defaults;

@@ -6,7 +6,11 @@ import com.google.gson.JsonElement;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.compose.convert.Conversion;
+import dev.skein.cli.compose.model.Block;
+import dev.skein.cli.compose.model.Fields;
 import dev.skein.cli.compose.read.ProjectPrinter;
+import dev.skein.cli.option.NameOrder;
+import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.Defaults;
 import dev.skein.model.LetterCase;
@@ -28,6 +32,24 @@ import java.util.regex.Pattern;
 public final class Export {
 
   private static final Pattern STEP = Pattern.compile("(.*)" + Conversion.HOOK + "([0-9]{1,9})");
+
+  /// The keys that precede a service's labels.
+  private static final NameOrder CONTAINER_KEYS =
+      NameOrder.of(
+          """
+          image entrypoint command environment hostname working_dir user group_add stop_signal
+          stop_grace_period init tty stdin_open read_only privileged pid shm_size oom_score_adj
+          sysctls dns dns_search dns_opt extra_hosts cap_add cap_drop security_opt ulimits devices
+          * healthcheck
+          """);
+
+  private static final NameOrder OWN_KEYS =
+      NameOrder.of(
+          """
+          runtime vm system keep_disk health_http health_tcp ports aliases autoscale backup budget
+          canary placement_strategy progress_deadline restart_backoff rollback_progress_deadline
+          schedule volume_roaming * routes
+          """);
 
   private final String stack;
   private final List<String> warnings = new ArrayList<>();
@@ -133,8 +155,10 @@ public final class Export {
   private Block service(String key, Fields spec, Map<String, String> keys) throws IOException {
     var task = spec.at("TaskTemplate");
     var container = task.at("ContainerSpec");
-    var service = new Block();
-    var own = new Block();
+    var service = options(spec);
+    var own = service.remove("x-skein");
+    var logging = service.remove("logging");
+    var deploy = service.remove("deploy");
     var image = container.text("Image");
     var implied = task.has("VM") ? RuntimeKind.VM : RuntimeKind.DEFAULT;
     var runtime = task.without("Runtime", implied.id()).text("Runtime");
@@ -142,13 +166,10 @@ public final class Export {
     var byImage =
         !task.each("Networks").isEmpty() && TemplateRuntime.ofImage(image).id().equals(runtime);
     own.put("runtime", byImage ? "" : runtime);
-    service.put("image", own.isEmpty() ? image : "");
+    service.put("image", own.json().has("runtime") ? "" : image);
     if (task.has("VM")) {
-      own.set("vm", VmFields.of(task, declared));
-    } else {
-      container.without("StopGracePeriod", Defaults.STOP_GRACE_PERIOD.toNanos());
+      own.set("vm", VmFields.addDisks(own.remove("vm"), task, declared));
     }
-    own.put("system", container.take("System"));
     for (var mount : container.each("Mounts")) {
       if (mount.peek("Target").equals(Vms.KEPT_TARGET)) {
         mount.take("Target");
@@ -156,9 +177,9 @@ public final class Export {
         own.put("keep_disk", declared.volume(mount.text("Source"), mount.at("VolumeOptions")));
       }
     }
-    var checked = container.at("Healthcheck").has("Test");
-    ContainerFields.map(container, service, own);
-    service.put("labels", declared.labels(container));
+    var test = ContainerFields.healthTest(container.at("Healthcheck"), own);
+    service.put("healthcheck", test.putAll(service.remove("healthcheck")));
+    service = sorted(service, CONTAINER_KEYS).put("labels", declared.labels(container));
     NetworkFields.map(key, spec, service, own, declared);
     var owners = container.at("NamespaceOwners");
     for (var field : List.of("Network", "PID", "IPC")) {
@@ -173,8 +194,40 @@ public final class Export {
     }
     MountFields.map(spec, service, declared);
     service.put("secrets", declared.secrets(container)).put("configs", declared.configs(container));
-    DeployFields.map(spec, checked, service, own, declared.labels(spec));
-    return service.put("x-skein", own.put("routes", routes(spec)));
+    var mode = DeployFields.mode(spec.at("Mode")).put("labels", declared.labels(spec));
+    return service
+        .put("platform", DeployFields.platform(task.at("Placement")))
+        .put("logging", logging)
+        .put("deploy", mode.putAll(deploy))
+        .put("x-skein", sorted(own.put("routes", routes(spec)), OWN_KEYS));
+  }
+
+  /// Returns the keys that have a row in [ServiceOptions].
+  private static Block options(Fields spec) {
+    var task = spec.at("TaskTemplate");
+    var container = task.at("ContainerSpec").without("Isolation", "default");
+    // A deployment keeps this counter.
+    task.take("ForceUpdate");
+    // A virtual machine has longer to stop by default.
+    if (!task.has("VM")) {
+      container.without("StopGracePeriod", Defaults.STOP_GRACE_PERIOD.toNanos());
+    }
+    spec.at("RollbackConfig").without("FailureAction", "pause");
+    // With a health check, Skein's default is to roll back.
+    if (!container.at("Healthcheck").has("Test")) {
+      spec.at("UpdateConfig").without("FailureAction", "pause");
+    }
+    var service = new Block();
+    ServiceOptions.withComposeKey().forEach(option -> option.export(spec, service));
+    return service;
+  }
+
+  private static Block sorted(Block block, NameOrder order) {
+    var sorted = new Block();
+    for (var entry : order.sort(List.copyOf(block.json().entrySet()), Map.Entry::getKey)) {
+      sorted.json().add(entry.getKey(), entry.getValue());
+    }
+    return sorted;
   }
 
   /// Those that no label makes.

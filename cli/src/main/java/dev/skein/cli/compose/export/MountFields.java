@@ -3,6 +3,8 @@ package dev.skein.cli.compose.export;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import dev.skein.cli.compose.convert.Conversion;
+import dev.skein.cli.compose.model.Block;
+import dev.skein.cli.compose.model.Fields;
 import java.nio.file.Path;
 import java.util.ArrayList;
 
@@ -119,10 +121,10 @@ final class MountFields {
   private static String tmpfs(Fields mount) {
     var given = mount.without("Type", "tmpfs").at("TmpfsOptions");
     var options = new ArrayList<String>();
-    var size = given.number("SizeBytes");
+    var size = given.size("SizeBytes");
     var mode = given.number("Mode");
-    if (size != 0) {
-      options.add("size=" + ContainerFields.size(size));
+    if (!size.isEmpty()) {
+      options.add("size=" + size);
     }
     if (mode != 0) {
       options.add("mode=" + Long.toOctalString(mode));

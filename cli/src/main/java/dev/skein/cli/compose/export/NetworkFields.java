@@ -1,5 +1,8 @@
 package dev.skein.cli.compose.export;
 
+import dev.skein.cli.compose.model.Block;
+import dev.skein.cli.compose.model.Fields;
+import dev.skein.cli.value.PortOption;
 import dev.skein.model.Networks;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -19,7 +22,7 @@ final class NetworkFields {
     var ports =
         spec.at("EndpointSpec").each("Ports").stream().map(port -> port(port, options)).toList();
     service.put("ports", ports);
-    own.put("ports", options).put("aliases", spec.take("Aliases"));
+    own.put("ports", options);
 
     // Older clients of Docker's wrote the networks beside the template.
     var attachments = new ArrayList<>(spec.at("TaskTemplate").each("Networks"));
@@ -67,19 +70,12 @@ final class NetworkFields {
     var address = port.text("HostAddr");
     var numbers =
         new Block().put("target", target).put("published", published).put("protocol", protocol);
-    var given = port.at("Options");
-    var chosen =
-        new Block()
-            .put("proxy_protocol", given.take("ProxyProtocol"))
-            .put("policy", given.take("Policy"))
-            .put("affinity", given.take("Affinity"))
-            .put("app", given.take("App"))
-            .put("max_rate", given.take("MaxRate"))
-            .put("max_connections", given.take("MaxConnections"));
+    var chosen = new Block();
+    for (var option : PortOption.values()) {
+      chosen.put(option.key().replace('-', '_'), port.at("Options").take(option.field()));
+    }
     if (!chosen.isEmpty()) {
-      var entry = new Block(numbers.json().deepCopy());
-      chosen.json().asMap().forEach(entry::set);
-      options.add(entry);
+      options.add(new Block().putAll(numbers).putAll(chosen));
     }
     var mode = port.without("PublishMode", "ingress").text("PublishMode");
     var name = port.text("Name");

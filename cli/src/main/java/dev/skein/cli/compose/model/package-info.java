@@ -1,4 +1,5 @@
-/// A Compose project after reading: its values, their places in the files, and its problems.
+/// A Compose project after reading: its values, their places in the files, and its problems. Also
+/// the trees from which and into which a stack is exported.
 @NullMarked
 package dev.skein.cli.compose.model;
 

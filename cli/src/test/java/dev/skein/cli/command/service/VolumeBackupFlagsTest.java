@@ -16,7 +16,7 @@ class VolumeBackupFlagsTest {
   private static JsonObject applied(JsonObject spec, String... pairs) {
     var arguments = new Arguments();
     for (var i = 0; i < pairs.length; i += 2) {
-      for (var flag : VolumeBackupFlags.update()) {
+      for (var flag : ServiceFlags.update()) {
         if (flag.name().equals("backup-" + pairs[i])) {
           arguments.option(flag, flag.reader().apply(pairs[i + 1]));
         }

@@ -1,4 +1,4 @@
-package dev.skein.cli.compose.export;
+package dev.skein.cli.compose.model;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
@@ -8,15 +8,16 @@ import dev.skein.cli.format.Json;
 import java.util.List;
 import java.util.Map;
 
-/// A mapping of the file. Its values are texts, numbers, booleans, lists, maps, blocks or JSON.
-record Block(JsonObject json) {
+/// A mapping of an exported file. Its values are texts, numbers, booleans, lists, maps, blocks or
+/// JSON.
+public record Block(JsonObject json) {
 
-  Block() {
+  public Block() {
     this(new JsonObject());
   }
 
   /// Adds a value unless it is empty, false or 0.
-  Block put(String key, Object value) {
+  public Block put(String key, Object value) {
     var element = element(value);
     if (!isEmpty(element)) {
       json.add(key, element);
@@ -25,21 +26,32 @@ record Block(JsonObject json) {
   }
 
   /// Adds a value even if it is empty.
-  Block set(String key, Object value) {
+  public Block set(String key, Object value) {
     json.add(key, element(value));
     return this;
   }
 
   /// Adds a field for which false and 0 differ from absent.
-  Block optional(String key, Fields from, String name) {
+  public Block optional(String key, Fields from, String name) {
     return from.has(name) ? set(key, from.take(name)) : this;
   }
 
-  boolean isEmpty() {
+  /// Adds all values of another block, in its order.
+  public Block putAll(Block other) {
+    other.json.asMap().forEach(json::add);
+    return this;
+  }
+
+  /// Removes an inner block and returns it. An absent block is empty.
+  public Block remove(String key) {
+    return json.remove(key) instanceof JsonObject inner ? new Block(inner) : new Block();
+  }
+
+  public boolean isEmpty() {
     return json.isEmpty();
   }
 
-  static boolean isEmpty(JsonElement value) {
+  public static boolean isEmpty(JsonElement value) {
     return switch (value) {
       case JsonObject object -> object.isEmpty();
       case JsonArray list -> list.isEmpty();
@@ -50,7 +62,8 @@ record Block(JsonObject json) {
     };
   }
 
-  private static JsonElement element(Object value) {
+  /// Returns a value as the file has it.
+  public static JsonElement element(Object value) {
     return switch (value) {
       case Block block -> block.json;
       case JsonArray list -> element(list.asList());

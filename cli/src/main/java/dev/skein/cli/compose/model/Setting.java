@@ -1,16 +1,12 @@
-package dev.skein.cli.compose.convert;
+package dev.skein.cli.compose.model;
 
-import com.google.protobuf.Duration;
-import dev.skein.cli.compose.model.Place;
-import dev.skein.cli.compose.model.Problems;
-import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.framework.Flag;
-import dev.skein.model.GoDuration;
 import dev.skein.model.LetterCase;
-import dev.skein.model.Times;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,16 +17,24 @@ import java.util.regex.Pattern;
 
 /// A key of a project, which may be absent. A value that can't be read is reported with its place,
 /// and then counts as absent.
-final class Setting {
+public final class Setting {
   private static final String UNSPECIFIED = "UNSPECIFIED";
 
+  private final Project project;
   private final Problems problems;
   private final Set<String> warned;
   private final String path;
   private final String name;
   private final Value value;
 
-  private Setting(Problems problems, Set<String> warned, String path, String name, Value value) {
+  private Setting(
+      Project project,
+      Problems problems,
+      Set<String> warned,
+      String path,
+      String name,
+      Value value) {
+    this.project = project;
     this.problems = problems;
     this.warned = warned;
     this.path = path;
@@ -38,38 +42,49 @@ final class Setting {
     this.value = value;
   }
 
-  static Setting root(Value root, Problems problems) {
-    return new Setting(problems, new HashSet<>(), "", "", root);
+  public static Setting root(Project project, Problems problems) {
+    return new Setting(project, problems, new HashSet<>(), "", "", project.root());
+  }
+
+  public Project project() {
+    return project;
   }
 
   /// The key in its mapping; for an item, the key of its list.
-  String name() {
-    return name;
+  public String name() {
+    return wellFormed(name);
   }
 
-  Value value() {
+  public Value value() {
     return value;
   }
 
-  Place place() {
+  public Place place() {
     return value.place();
   }
 
-  boolean isSet() {
+  public boolean isSet() {
     return !(value instanceof Value.Empty);
   }
 
   /// Whether the mapping has the key, be it without a value.
-  boolean has(String key) {
+  public boolean has(String key) {
     return value instanceof Value.Mapping mapping && mapping.entries().containsKey(key);
   }
 
-  Setting get(String key) {
+  public Setting get(String key) {
     var child = mapping().getOrDefault(key, new Value.Empty(place()));
-    return new Setting(problems, warned, path.isEmpty() ? key : path + "." + key, key, child);
+    return new Setting(
+        project, problems, warned, path.isEmpty() ? key : path + "." + key, key, child);
   }
 
-  List<Setting> entries() {
+  /// Returns the key at a path such as `deploy.mode`.
+  public Setting at(String keys) {
+    var parts = keys.split("\\.", 2);
+    return parts.length == 1 ? get(keys) : get(parts[0]).at(parts[1]);
+  }
+
+  public List<Setting> entries() {
     return mapping().keySet().stream().map(this::get).toList();
   }
 
@@ -84,22 +99,23 @@ final class Setting {
   }
 
   /// The items of a list. Any other value is a list of one.
-  List<Setting> items() {
+  public List<Setting> items() {
     if (!(value instanceof Value.Sequence sequence)) {
       return isSet() ? List.of(this) : List.of();
     }
     var items = new ArrayList<Setting>();
     for (var item : sequence.items()) {
-      items.add(new Setting(problems, warned, path + "[" + items.size() + "]", name, item));
+      items.add(
+          new Setting(project, problems, warned, path + "[" + items.size() + "]", name, item));
     }
     return items;
   }
 
   /// @param parser throws [IllegalArgumentException] with what to write
-  <T> Optional<T> read(Function<String, T> parser) {
+  public <T> Optional<T> read(Function<String, T> parser) {
     try {
       if (value instanceof Value.Scalar scalar) {
-        return Optional.of(parser.apply(scalar.text()));
+        return Optional.of(parser.apply(wellFormed(scalar.text())));
       }
       if (isSet()) {
         error("must be a single value");
@@ -110,75 +126,92 @@ final class Setting {
     return Optional.empty();
   }
 
-  String text() {
+  /// YAML can escape half of a surrogate pair, which the API refuses. It becomes a question mark.
+  private static String wellFormed(String text) {
+    return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.UTF_8);
+  }
+
+  public String text() {
     return textOr("");
   }
 
-  String textOr(String otherwise) {
+  public String textOr(String otherwise) {
     return read(text -> text).filter(text -> !text.isEmpty()).orElse(otherwise);
   }
 
-  List<String> texts() {
+  public List<String> texts() {
     return items().stream().map(Setting::text).toList();
   }
 
   /// A mapping of texts, in which a key without a value has "".
-  Map<String, String> pairs() {
+  public Map<String, String> pairs() {
     var pairs = new TreeMap<String, String>();
-    entries().forEach(entry -> pairs.put(entry.name, entry.text()));
+    entries().forEach(entry -> pairs.put(entry.name(), entry.text()));
     return pairs;
   }
 
-  boolean isTrue() {
+  public boolean isTrue() {
     return read(Flag::readBoolean).orElse(false);
   }
 
-  boolean isFalse() {
+  public boolean isFalse() {
     return !read(Flag::readBoolean).orElse(true);
   }
 
-  Optional<Long> count() {
+  public Optional<Long> count() {
     return read(Flag::readUnsigned);
   }
 
   /// A number that the schema has checked.
-  Optional<Long> integer() {
+  public Optional<Long> integer() {
     return read(Long::valueOf);
   }
 
   /// Permission bits that the schema has checked.
-  Optional<Integer> mode() {
+  public Optional<Integer> mode() {
     return read(Integer::valueOf);
   }
 
-  Optional<Duration> duration() {
-    return read(text -> Times.proto(java.time.Duration.ofNanos(GoDuration.parse(text))));
-  }
-
-  /// A duration of which 0 means the default. Docker's client leaves such a zero out.
-  Optional<Duration> positiveDuration() {
-    return duration().filter(each -> each.getSeconds() != 0 || each.getNanos() != 0);
+  /// A count that fits an `int`.
+  public Optional<Integer> smallCount() {
+    return read(
+        text -> {
+          require(text.matches("[0-9]{1,9}"), "must be a whole number of up to 9 digits");
+          return Integer.parseInt(text);
+        });
   }
 
   /// A value of a protobuf enum, written as in the API: `start-first`.
-  <E extends Enum<E>> Optional<E> choice(E[] values) {
-    var prefix = values[0].name().length() - UNSPECIFIED.length();
-    var choices = new LinkedHashMap<String, E>();
-    // The first value is UNSPECIFIED, and the last UNRECOGNIZED.
-    for (var each : List.of(values).subList(1, values.length - 1)) {
-      choices.put(LetterCase.lower(each.name().substring(prefix)).replace('_', '-'), each);
-    }
+  public <E extends Enum<E>> Optional<E> choice(E[] values) {
+    return word(values).map(word -> values[words(values).indexOf(word) + 1]);
+  }
+
+  /// The same as the API's word.
+  public Optional<String> word(Enum<?>[] values) {
+    var words = words(values);
     var word = LetterCase.lower(text());
-    if (!word.isEmpty() && !choices.containsKey(word)) {
-      error("invalid value '" + text() + "': use " + String.join(", ", choices.keySet()));
+    if (!word.isEmpty() && !words.contains(word)) {
+      error("invalid value '" + text() + "': use " + String.join(", ", words));
     }
-    return Optional.ofNullable(choices.get(word));
+    return Optional.of(word).filter(words::contains);
+  }
+
+  private static List<String> words(Enum<?>[] values) {
+    var prefix = values[0].name().length() - UNSPECIFIED.length();
+    // The first value is UNSPECIFIED, and the last UNRECOGNIZED.
+    return Arrays.stream(values, 1, values.length - 1)
+        .map(each -> LetterCase.lower(each.name().substring(prefix)).replace('_', '-'))
+        .toList();
   }
 
   /// Refuses all other keys of a mapping.
-  Setting allowing(String... keys) {
+  public Setting allowing(String... keys) {
+    return allowing(List.of(keys));
+  }
+
+  public Setting allowing(Collection<String> keys) {
     for (var entry : entries()) {
-      if (!List.of(keys).contains(entry.name)) {
+      if (!keys.contains(entry.name)) {
         entry.error("unknown key: use " + String.join(", ", keys));
       }
     }
@@ -186,7 +219,7 @@ final class Setting {
   }
 
   /// Reports what a check throws as [IllegalArgumentException].
-  void check(Runnable check) {
+  public void check(Runnable check) {
     try {
       check.run();
     } catch (IllegalArgumentException wrong) {
@@ -194,36 +227,36 @@ final class Setting {
     }
   }
 
-  static void require(boolean holds, String otherwise) {
+  public static void require(boolean holds, String otherwise) {
     if (!holds) {
       throw new IllegalArgumentException(otherwise);
     }
   }
 
-  void error(String message) {
+  public void error(String message) {
     problems.error(place(), path, message);
   }
 
   /// Whether the key, or one below it, has an error.
-  boolean hasErrors() {
+  public boolean hasErrors() {
     var own = Pattern.compile(": " + Pattern.quote(path) + "[.:]");
     return problems.errors().stream().anyMatch(own.asPredicate());
   }
 
   /// Warns, unless a key of the same name has had this warning.
-  void warn(String message) {
+  public void warn(String message) {
     if (warned.add(name + ": " + message)) {
       problems.warn(place(), path, message);
     }
   }
 
   /// Says something about the whole project.
-  void warnOfProject(String message) {
+  public void warnOfProject(String message) {
     problems.warn(new Place(place().file(), 0), "", message);
   }
 
   /// See [Problems#note].
-  void note(String message) {
+  public void note(String message) {
     problems.note(message);
   }
 }

@@ -1,4 +1,4 @@
-package dev.skein.cli.compose.export;
+package dev.skein.cli.compose.model;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
@@ -13,65 +13,72 @@ import java.util.TreeMap;
 
 /// An object of Docker's API whose fields vanish as they are read, so that what a file does not
 /// say is left over. It is JSON because a Swarm has fields that our messages lack.
-record Fields(JsonObject json) {
+public record Fields(JsonObject json) {
 
   /// Whether the field is there and not null.
-  boolean has(String name) {
+  public boolean has(String name) {
     return json.has(name) && !json.get(name).isJsonNull();
   }
 
   /// For reading fields that others will read too.
-  Fields copy() {
+  public Fields copy() {
     return new Fields(json.deepCopy());
   }
 
-  Fields at(String name) {
+  public Fields at(String name) {
     return new Fields(json.get(name) instanceof JsonObject inner ? inner : new JsonObject());
   }
 
-  List<Fields> each(String name) {
+  public List<Fields> each(String name) {
     return json.get(name) instanceof JsonArray list
         ? list.asList().stream().map(item -> new Fields(item.getAsJsonObject())).toList()
         : List.of();
   }
 
   /// JSON's null if it is absent.
-  JsonElement take(String name) {
+  public JsonElement take(String name) {
     var value = json.remove(name);
     return value == null ? JsonNull.INSTANCE : value;
   }
 
   /// Leaves the field in place.
-  String peek(String name) {
+  public String peek(String name) {
     return json.get(name) instanceof JsonPrimitive value ? value.getAsString() : "";
   }
 
   /// Removes a field if it has this value, which needs no mention.
-  Fields without(String name, Object usual) {
+  public Fields without(String name, Object usual) {
     if (peek(name).equals(usual.toString())) {
       json.remove(name);
     }
     return this;
   }
 
-  String text(String name) {
+  public String text(String name) {
     return take(name) instanceof JsonPrimitive value ? value.getAsString() : "";
   }
 
-  boolean flag(String name) {
+  public boolean flag(String name) {
     return text(name).equals("true");
   }
 
-  long number(String name) {
+  public long number(String name) {
     return take(name) instanceof JsonPrimitive value ? value.getAsLong() : 0;
   }
 
   /// "" if it is absent.
-  String duration(String name) {
+  public String duration(String name) {
     return has(name) ? GoDuration.format(number(name)) : "";
   }
 
-  List<String> texts(String name) {
+  /// A number of bytes, with the largest unit that keeps it exact; "" for 0.
+  public String size(String name) {
+    var bytes = number(name);
+    var unit = Math.min(Long.numberOfTrailingZeros(bytes) / 10, 3);
+    return bytes == 0 ? "" : (bytes >> (10 * unit)) + List.of("", "k", "m", "g").get(unit);
+  }
+
+  public List<String> texts(String name) {
     var texts = new ArrayList<String>();
     if (take(name) instanceof JsonArray list) {
       list.forEach(item -> texts.add(item.getAsString()));
@@ -79,7 +86,7 @@ record Fields(JsonObject json) {
     return texts;
   }
 
-  Map<String, String> pairs(String name) {
+  public Map<String, String> pairs(String name) {
     var pairs = new TreeMap<String, String>();
     if (take(name) instanceof JsonObject object) {
       object.asMap().forEach((key, value) -> pairs.put(key, value.getAsString()));
@@ -88,7 +95,7 @@ record Fields(JsonObject json) {
   }
 
   /// The paths of the fields that nobody has read, unless they are empty.
-  List<String> leftovers() {
+  public List<String> leftovers() {
     var paths = new ArrayList<String>();
     json.asMap().forEach((name, value) -> addLeftovers(name, value, paths));
     return paths.stream().distinct().toList();

@@ -10,7 +10,6 @@ import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.model.UserText;
@@ -48,14 +47,16 @@ class ClientPathTest {
   private static final String PATH_USERS =
       """
       Arguments AuditCommand BackupFlags CommandContext CompletionCommand ConfigCommands
-      ContainerFlags ContainerSheet DevDemo EngineClient EventsCommand ExecCommand FileFlags
+      DevDemo EngineClient EventsCommand ExecCommand FileFlags
       HealthFlags ImageCommands ImagePinning InfoCommand Json LoginStore MountOption
       NetworkCommands NetworkCreate NetworkDoctor NetworkFlags NodeCommands NodeInspection
-      NodeListing NodeLookup NodeRoles PlacementFlags PrettyFields ProcessService
+      NodeListing NodeLookup NodeRoles PrettyFields ProcessService
       Query Rebalance ScheduleFlags ServiceAutoscale ServiceCommands ServiceCreate ServiceExplain
       ServiceInspection ServiceListing ServiceLogs ServiceRollback ServiceScale ServiceSpecEdit
       ServiceTasks ServiceUpdate SwarmBackup SwarmCa SwarmCommands SwarmLock TaskCells TaskListing
       TemplateRuntime UnknownOutcomeException VersionCommand VolumeCommands
+      ContainerTypes ListEditor PlacementTypes PortFlags SecurityTypes ServiceOption SpecPart
+      ValueType VmFlags VmTypes
       """;
 
   private static JavaClasses client() {

@@ -9,7 +9,7 @@ import java.util.function.Function;
 /// goes to the place of `*`, so a new option needs no entry. `NAME` also stands for `NAME-add` and
 /// `NAME-rm`.
 public record NameOrder(List<String> names) {
-  /// @param names separated by spaces or line breaks
+  /// Returns the order of names that spaces or line breaks separate.
   public static NameOrder of(String names) {
     return new NameOrder(List.of(names.replace('\n', ' ').split(" ")));
   }

@@ -51,6 +51,7 @@ import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.UpdateOrder;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /// The table of a service's options.
 ///
@@ -515,7 +516,8 @@ public final class ServiceOptions {
               .flag("scale-up-delay", "Time of high load before scaling up")
               .byDefault("0s"));
 
-  /// All groups, in the order of an export's keys below `deploy`.
+  /// The groups of `service create` and `service update`, in the order of an export's keys below
+  /// `deploy`.
   public static final List<OptionGroup> GROUPS =
       List.of(
           LABEL_OPTIONS,
@@ -531,17 +533,19 @@ public final class ServiceOptions {
           ROLLBACK_OPTIONS,
           SCHEDULE_OPTIONS,
           BACKUP_OPTIONS,
-          VM_OPTIONS,
-          AUTOSCALE_OPTIONS);
+          VM_OPTIONS);
 
   private ServiceOptions() {}
 
+  /// Returns all rows.
+  static Stream<ServiceOption> all() {
+    return Stream.concat(GROUPS.stream(), Stream.of(AUTOSCALE_OPTIONS))
+        .flatMap(group -> group.options().stream());
+  }
+
   /// Returns the rows that have a Compose key.
   public static List<ServiceOption> withComposeKey() {
-    return GROUPS.stream()
-        .flatMap(group -> group.options().stream())
-        .filter(option -> !option.composeKey().isEmpty())
-        .toList();
+    return all().filter(option -> !option.composeKey().isEmpty()).toList();
   }
 
   /// Returns the rows of an update or a rollback. The parameters are the parts that differ.

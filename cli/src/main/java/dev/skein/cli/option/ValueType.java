@@ -162,9 +162,9 @@ record ValueType(
         .shown(
             (sheet, label, map) -> {
               sheet.section(label);
-              map.getAsJsonObject()
-                  .asMap()
-                  .forEach((key, value) -> sheet.item(key + "=" + value.getAsString()));
+              for (var pair : map.getAsJsonObject().entrySet()) {
+                sheet.item(pair.getKey() + "=" + pair.getValue().getAsString());
+              }
             });
   }
 
@@ -217,8 +217,11 @@ record ValueType(
   /// Returns this type with a printer for each entry of the list.
   ValueType shownEach(Printer entry) {
     return shown(
-        (sheet, label, list) ->
-            list.getAsJsonArray().forEach(each -> entry.print(sheet, label, each)));
+        (sheet, label, list) -> {
+          for (JsonElement each : list.getAsJsonArray()) {
+            entry.print(sheet, label, each);
+          }
+        });
   }
 
   /// Returns this type with all texts of the list on one line.
@@ -226,7 +229,9 @@ record ValueType(
     return shown(
         (sheet, label, list) -> {
           StringJoiner line = new StringJoiner(separator);
-          list.getAsJsonArray().forEach(each -> line.add(each.getAsString()));
+          for (JsonElement each : list.getAsJsonArray()) {
+            line.add(each.getAsString());
+          }
           sheet.innerIf(label, line.toString());
         });
   }

@@ -85,7 +85,8 @@ public final class Train {
           "service inspect --format {{json.Spec}} web",
           "service create --name web --process --replicas 1 -p 80:80 -e A=b --limit-memory 1g"
               + " --restart-delay 1s --constraint node.role==worker -- skein whoami",
-          "service update --env-add A=b --publish-add 81:81 --image x web",
+          "service update --env-add A=b --env-rm B --mount-add source=v,target=/v"
+              + " --publish-add 81:81 --image x web",
           "service scale web=1",
           "service scale --detach web=1",
           "service logs web",

@@ -870,7 +870,7 @@ class ProgramTest {
         .isEqualTo(
             "{\"Name\":\"web\",\"TaskTemplate\":{\"Runtime\":\"process\",\"ContainerSpec\":{"
                 + "\"Image\":\"skein/process\",\"Command\":[\"skein\"],"
-                + "\"Args\":[\"whoami\",\"--port\",\"80\"],\"User\":\"nobody\",\"Dir\":\"/tmp\","
+                + "\"Args\":[\"whoami\",\"--port\",\"80\"],\"Dir\":\"/tmp\",\"User\":\"nobody\","
                 + "\"StopSignal\":\"SIGINT\",\"StopGracePeriod\":2000000000,"
                 + "\"Env\":[\"FROM=file\",\"A=b\",\"HERE=1\"]},"
                 + "\"Resources\":{\"Limits\":{\"NanoCPUs\":500000000,\"MemoryBytes\":1610612736}},"

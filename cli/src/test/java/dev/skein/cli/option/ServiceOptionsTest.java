@@ -49,9 +49,7 @@ class ServiceOptionsTest {
           Map.entry("x-skein.vm.user_data_file", "key"));
 
   static Stream<Named<ServiceOption>> rows() {
-    return ServiceOptions.GROUPS.stream()
-        .flatMap(group -> group.options().stream())
-        .map(option -> Named.of(option.path(), option));
+    return ServiceOptions.all().map(option -> Named.of(option.path(), option));
   }
 
   static Stream<Named<ServiceOption>> rowsWithComposeKey() {

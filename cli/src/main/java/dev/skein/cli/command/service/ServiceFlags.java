@@ -105,9 +105,7 @@ public final class ServiceFlags {
     List<Flag> flags =
         new ArrayList<>(List.of(HealthFlags.DISABLE, VolumeBackupFlags.KEEP, DETACH, QUIET));
     for (OptionGroup group : ServiceOptions.GROUPS) {
-      if (!group.equals(ServiceOptions.AUTOSCALE_OPTIONS)) {
-        flags.addAll(group.flags(update));
-      }
+      flags.addAll(group.flags(update));
     }
     flags.add(
         Flag.uint("replicas", "Number of tasks; of a replicated job those that have to complete"));

@@ -111,6 +111,8 @@ public final class Setting {
     return items;
   }
 
+  /// Parses a single value.
+  ///
   /// @param parser throws [IllegalArgumentException] with what to write
   public <T> Optional<T> read(Function<String, T> parser) {
     try {

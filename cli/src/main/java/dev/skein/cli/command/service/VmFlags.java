@@ -74,7 +74,9 @@ final class VmFlags {
     if (TemplateRuntime.of(Json.object(spec, "TaskTemplate")) == RuntimeKind.VM) {
       JsonObject vm = Json.make(spec, "TaskTemplate.VM");
       ServiceOptions.VM_OPTIONS.edit(spec, arguments);
-      vm.asMap().values().removeIf(Json.of(ServiceOptions.AUTO)::equals);
+      // User data is the user's own text, whatever it says.
+      JsonElement auto = Json.of(ServiceOptions.AUTO);
+      vm.entrySet().removeIf(field -> !field.getKey().equals("UserData") && field.getValue().equals(auto));
     } else {
       ServiceOptions.VM_OPTIONS.given(arguments).forEach(VmFlags::refuse);
       boolean isSystem = Json.flag(spec, SpecPart.CONTAINER.path("System"));

@@ -1,6 +1,7 @@
 package dev.skein.worker.agent;
 
 import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -27,7 +28,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -38,7 +38,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -118,7 +117,7 @@ public final class Agent implements AutoCloseable {
             files,
             migrations,
             TaskRunner.Timeouts.DEFAULT,
-            this::taskEvent);
+            (id, event) -> post(new AgentEvent.OfTask(id, event)));
     logs = new LogPublisher(tasks::get, runner::runtimeOf, blocking);
     var memory = journal.read();
     link =
@@ -133,13 +132,10 @@ public final class Agent implements AutoCloseable {
   private void recover(Journal.Memory memory) throws IOException {
     var known = new HashMap<String, WorkerTask>();
     var running = new HashMap<String, TaskEvent.Started>();
-    runner
-        .adopt()
-        .forEach(
-            (id, adopted) -> {
-              known.put(id, adopted.task());
-              running.put(id, adopted.started());
-            });
+    for (var adopted : runner.adopt().values()) {
+      known.put(adopted.task().id(), adopted.task());
+      running.put(adopted.task().id(), adopted.started());
+    }
     // The journal is newer than the runtime's record, which dates from the task's start.
     memory.tasks().forEach(task -> known.put(task.id(), task));
     var effects = core.recover(known.values(), running, config.clock().instant());
@@ -290,10 +286,6 @@ public final class Agent implements AutoCloseable {
 
   // ---- Events
 
-  private void taskEvent(String taskId, TaskEvent event) {
-    post(new AgentEvent.OfTask(taskId, event));
-  }
-
   private void post(AgentEvent event) {
     post(() -> events.add(event));
   }
@@ -344,11 +336,8 @@ public final class Agent implements AutoCloseable {
 
   private long idleNanos() {
     var now = config.clock().instant();
-    var next =
-        Stream.of(core.wakeAt(), link.connectAt())
-            .filter(Objects::nonNull)
-            .reduce(now.plusSeconds(1), (one, other) -> one.isBefore(other) ? one : other);
-    return next.isAfter(now) ? Duration.between(now, next).toNanos() : 0;
+    var next = Times.earlier(now.plusSeconds(1), Times.earlier(core.wakeAt(), link.connectAt()));
+    return next != null && next.isAfter(now) ? Duration.between(now, next).toNanos() : 0;
   }
 
   private void perform(List<AgentEffect> effects) {
@@ -460,7 +449,7 @@ public final class Agent implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    logs.close();
+    logs.disconnected();
     runner.close();
     blocking.shutdown();
     try {

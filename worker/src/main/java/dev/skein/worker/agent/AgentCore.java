@@ -17,7 +17,6 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.RoutingApplied;
 import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.TaskStatusReport;
 import dev.skein.proto.v1.TaskStatusUpdate;
 import dev.skein.worker.agent.mesh.MeshView;
 import dev.skein.worker.agent.task.TaskEffect;
@@ -134,16 +133,10 @@ public final class AgentCore {
   /// The latest time for the next [AgentEvent.Tick]; null when only another event can change
   /// anything.
   public @Nullable Instant wakeAt() {
-    var earliest = accepted ? reports.dueAt() : null;
-    if (drainedAt != null && (earliest == null || drainedAt.isBefore(earliest))) {
-      earliest = drainedAt;
-    }
+    var earliest = Times.earlier(accepted ? reports.dueAt() : null, drainedAt);
     for (var id : timed) {
       var task = tasks.get(id);
-      var due = task == null ? null : task.wakeAt();
-      if (due != null && (earliest == null || due.isBefore(earliest))) {
-        earliest = due;
-      }
+      earliest = Times.earlier(earliest, task == null ? null : task.wakeAt());
     }
     return earliest;
   }
@@ -183,14 +176,12 @@ public final class AgentCore {
         // Dropped without a session: every measurement includes the waiting clients too.
         if (accepted) {
           send(
-              AgentMessage.newBuilder()
-                  .setMeshWaiting(MeshWaiting.newBuilder().addServiceIds(id))
-                  .build());
+              AgentMessage.newBuilder().setMeshWaiting(MeshWaiting.newBuilder().addServiceIds(id)));
         }
       }
       case AgentEvent.Measured(var stats) -> {
         if (accepted) {
-          send(AgentMessage.newBuilder().setStats(stats).build());
+          send(AgentMessage.newBuilder().setStats(stats));
         }
       }
       case AgentEvent.Described(var description) -> unsent = description;
@@ -288,7 +279,7 @@ public final class AgentCore {
 
   private void sendLeaving() {
     if (accepted && takesLeaving && leaving != null) {
-      send(AgentMessage.newBuilder().setLeaving(leaving).build());
+      send(AgentMessage.newBuilder().setLeaving(leaving));
     }
   }
 
@@ -321,9 +312,8 @@ public final class AgentCore {
 
   private void assign(AssignedTask assigned, Instant now) {
     var id = assigned.getTask().getId();
-    var known = tasks.get(id);
-    if (known != null) {
-      keep(known, TaskMachine.on(known, new TaskEvent.Assigned(assigned), now), now);
+    if (tasks.containsKey(id)) {
+      ofTask(id, new TaskEvent.Assigned(assigned), now);
     } else if (tasks.size() >= TASKS_MAX) {
       var status =
           assigned.getTask().getStatus().toBuilder()
@@ -361,10 +351,7 @@ public final class AgentCore {
   }
 
   private void sendLetGo(List<String> taskIds) {
-    send(
-        AgentMessage.newBuilder()
-            .setMeshDrained(MeshDrained.newBuilder().addAllTaskIds(taskIds))
-            .build());
+    send(AgentMessage.newBuilder().setMeshDrained(MeshDrained.newBuilder().addAllTaskIds(taskIds)));
   }
 
   private void ofTask(String id, TaskEvent event, Instant now) {
@@ -461,23 +448,19 @@ public final class AgentCore {
       unconfirmedRouting = 0;
     }
     if (accepted && unsent != null) {
-      send(AgentMessage.newBuilder().setDescription(unsent).build());
+      send(AgentMessage.newBuilder().setDescription(unsent));
       unsent = null;
     }
     var report = accepted ? reports.next(now) : null;
     if (report != null) {
-      send(report);
+      send(AgentMessage.newBuilder().setTaskStatuses(report));
     }
     var done = List.copyOf(effects);
     effects.clear();
     return done;
   }
 
-  private void send(TaskStatusReport report) {
-    send(AgentMessage.newBuilder().setTaskStatuses(report).build());
-  }
-
-  private void send(AgentMessage message) {
-    effects.add(new AgentEffect.Send(message));
+  private void send(AgentMessage.Builder message) {
+    effects.add(new AgentEffect.Send(message.build()));
   }
 }

@@ -11,32 +11,22 @@ import io.grpc.Status;
 public interface AgentListener {
 
   /// The managers of the cluster, the leader first.
-  void managersChanged(ManagerList managers);
+  default void managersChanged(ManagerList managers) {}
 
   /// This node's own object: at the start of each session, and when its role, availability or
   /// labels change.
-  void nodeChanged(Node node);
+  default void nodeChanged(Node node) {}
 
   /// The leader asks for this node's findings or files, and takes them on this channel.
   default void reportWanted(ReportRequest request, Channel leader) {}
 
   /// A manager refused this node: its certificate is not valid, or it is no longer a member. The
   /// agent keeps trying.
-  void refused(Status status);
+  default void refused(Status status) {}
 
   /// The leader asks for a step of an upgrade, and repeats that until it is done.
   default void upgradeOrdered(UpgradeOrder order) {}
 
   /// Ignores all calls.
-  AgentListener NONE =
-      new AgentListener() {
-        @Override
-        public void managersChanged(ManagerList managers) {}
-
-        @Override
-        public void nodeChanged(Node node) {}
-
-        @Override
-        public void refused(Status status) {}
-      };
+  AgentListener NONE = new AgentListener() {};
 }

@@ -14,14 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Asks the leader about images. Its answers are not stored, so no login reaches the node's disk.
-public final class ImageQuestions implements ImageDemand {
+public record ImageQuestions(LeaderCalls leader) implements ImageDemand {
   private static final Logger LOG = LoggerFactory.getLogger(ImageQuestions.class);
-
-  private final LeaderCalls leader;
-
-  public ImageQuestions(LeaderCalls leader) {
-    this.leader = leader;
-  }
 
   @Override
   public RegistryAuth login(String taskId) {

@@ -17,19 +17,11 @@ import java.util.regex.Pattern;
 
 /// Probes a port by TCP or HTTP. The timeout covers the whole probe, so a peer that sends single
 /// bytes can't prolong it. Thread-safe.
-final class SocketProbe {
+record SocketProbe(Namespace from, LongSupplier nanoTime) {
 
   private static final Pattern STATUS_LINE = Pattern.compile("HTTP/1\\.[01] ([0-9]{3})(?: .*)?");
   private static final int HEALTHY_FROM = 200;
   private static final int HEALTHY_BELOW = 400;
-
-  private final Namespace from;
-  private final LongSupplier nanoTime;
-
-  SocketProbe(Namespace from, LongSupplier nanoTime) {
-    this.from = from;
-    this.nanoTime = nanoTime;
-  }
 
   /// Healthy when the port accepts a connection.
   TaskEvent.Probed tcp(InetSocketAddress target, Duration timeout) {

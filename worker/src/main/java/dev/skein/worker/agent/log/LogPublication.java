@@ -18,7 +18,6 @@ import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashSet;
@@ -198,7 +197,7 @@ final class LogPublication {
           while (log != null && !cancelled && log.advance()) {
             line.lock();
             try {
-              log.pass(this::put);
+              log.pass(part -> put(new Piece.Line(part)));
             } finally {
               line.unlock();
             }
@@ -218,7 +217,7 @@ final class LogPublication {
       read(
           next.taskId(),
           () -> {
-            next.pass(this::put);
+            next.pass(part -> put(new Piece.Line(part)));
             addIfMore(logs, next);
           });
     }
@@ -274,11 +273,8 @@ final class LogPublication {
         return null;
       }
       var started = !TaskStates.isBefore(task.state(), TaskState.TASK_STATE_RUNNING);
-      if (started && !task.held()) {
-        return null;
-      }
       var runtime = runtimes.apply(task);
-      if (runtime == null) {
+      if (runtime == null || (started && !task.held())) {
         return null;
       }
       if (started) {
@@ -307,10 +303,6 @@ final class LogPublication {
       }
     }
     return LogOptions.of(subscription.getOptions()).from(offsets);
-  }
-
-  private void put(LogLine line) {
-    put(new Piece.Line(line));
   }
 
   private void put(Piece piece) {
@@ -359,14 +351,13 @@ final class LogPublication {
   /// Waits for the first piece, and adds the others in the queue.
   private PublishLogsMessage.Builder gather(Set<String> open) throws InterruptedException {
     var message = message();
-    var pieces = new ArrayList<Piece>();
     Piece first = null;
     while (first == null && !cancelled) {
       first = queue.poll(1, TimeUnit.SECONDS);
     }
     var bytes = 0;
-    for (var piece = first; piece != null; piece = next(pieces.size(), bytes)) {
-      pieces.add(piece);
+    var taken = 0;
+    for (var piece = first; piece != null; piece = next(++taken, bytes)) {
       switch (piece) {
         case Piece.Line(var line) -> {
           bytes += line.getSerializedSize();

@@ -11,7 +11,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Publishes the logs that managers subscribe to. Thread-safe.
-public final class LogPublisher implements AutoCloseable {
+public final class LogPublisher {
 
   /// The most subscriptions at once; further ones only get a warning.
   static final int SUBSCRIPTIONS_MAX = 256;
@@ -61,10 +61,5 @@ public final class LogPublisher implements AutoCloseable {
   /// Cancels all subscriptions: the manager is gone, and so are its clients.
   public void disconnected() {
     open.values().forEach(LogPublication::cancel);
-  }
-
-  @Override
-  public void close() {
-    disconnected();
   }
 }

@@ -113,10 +113,8 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
   private void warn(MeshStatus status) {
     if (!status.failed().equals(failed)) {
       failed = status.failed();
-      status
-          .failed()
-          .forEach(
-              (port, reason) -> LOG.warn("published port {} is not served here: {}", port, reason));
+      failed.forEach(
+          (port, reason) -> LOG.warn("published port {} is not served here: {}", port, reason));
     }
   }
 }

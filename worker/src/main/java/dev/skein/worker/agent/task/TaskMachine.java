@@ -5,7 +5,6 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.TaskStatus;
 import dev.skein.worker.agent.health.TaskHealth;
 import dev.skein.worker.agent.task.WorkerTask.Operation;
 import dev.skein.worker.runtime.Exit;
@@ -48,14 +47,16 @@ public final class TaskMachine {
     if (hasMigrated(fresh)) {
       return takeOver(fresh);
     }
-    if (!fresh.isUnwanted()
-        && TaskStates.isBefore(TaskState.TASK_STATE_READY, observed.getState())) {
+    if (fresh.isUnwanted()) {
+      return new Step(move(fresh, TaskState.TASK_STATE_SHUTDOWN, "shutdown", "", now), List.of());
+    }
+    if (TaskStates.isBefore(TaskState.TASK_STATE_READY, observed.getState())) {
       // It was started here before, and a task never starts again.
       return new Step(
           move(fresh, TaskState.TASK_STATE_FAILED, "lost", "the node no longer has the task", now),
           List.of());
     }
-    if (!fresh.isUnwanted() && !assigned.hasSpec()) {
+    if (!assigned.hasSpec()) {
       return new Step(
           move(
               fresh,
@@ -64,9 +65,6 @@ public final class TaskMachine {
               "the task came without a spec",
               now),
           List.of());
-    }
-    if (fresh.isUnwanted()) {
-      return new Step(move(fresh, TaskState.TASK_STATE_SHUTDOWN, "shutdown", "", now), List.of());
     }
     return settle(moveIfLater(fresh, TaskState.TASK_STATE_ACCEPTED, "accepted", now), now);
   }
@@ -77,17 +75,8 @@ public final class TaskMachine {
   /// @param running the runtime's record of the started task, running or ended; null when there is
   ///     none
   public static Step recovered(WorkerTask known, TaskEvent.@Nullable Started running, Instant now) {
-    var idle =
-        new WorkerTask(
-            known.assignment(),
-            known.status(),
-            known.desired(),
-            Operation.NONE,
-            true,
-            false,
-            null,
-            known.gone(),
-            null);
+    var saved = WorkerTask.idle(known.assignment(), known.status(), known.desired());
+    var idle = known.gone() ? saved.withGone() : saved;
     if (TaskStates.isTerminal(idle.state())) {
       return settle(idle, now);
     }
@@ -267,12 +256,9 @@ public final class TaskMachine {
 
   /// All processes of the task have ended; chooses the terminal state.
   private static WorkerTask ended(WorkerTask task, TaskEvent.Exited exit, Instant now) {
-    var withCode =
-        task.withStatus(
-            task.status().toBuilder()
-                .setContainerStatus(
-                    task.status().getContainerStatus().toBuilder().setExitCode(exit.code()))
-                .build());
+    var status = task.status().toBuilder();
+    status.getContainerStatusBuilder().setExitCode(exit.code());
+    var withCode = task.withStatus(status.build());
     var memory = exit.oomKilled() ? Exit.OUT_OF_MEMORY : "";
     if (task.isUnwanted()) {
       return move(withCode, TaskState.TASK_STATE_SHUTDOWN, "shutdown", memory, now);
@@ -416,22 +402,13 @@ public final class TaskMachine {
   }
 
   private static WorkerTask move(
-      WorkerTask task, TaskState to, String message, @Nullable String err, Instant now) {
-    return task.withStatus(status(task, to, message, err, now));
-  }
-
-  private static TaskStatus status(
-      WorkerTask task, TaskState to, String message, @Nullable String err, Instant now) {
+      WorkerTask task, TaskState to, String message, String err, Instant now) {
     if (!TaskStates.mayReport(task.state(), to)) {
       throw new IllegalStateException(
           "task %s can't move from %s to %s".formatted(task.id(), task.state(), to));
     }
-    return task.status().toBuilder()
-        .setState(to)
-        .setMessage(cut(message))
-        .setErr(err == null ? "" : cut(err))
-        .setTimestamp(Times.timestamp(now))
-        .build();
+    var status = task.status().toBuilder().setState(to).setTimestamp(Times.timestamp(now));
+    return task.withStatus(status.setMessage(cut(message)).setErr(cut(err)).build());
   }
 
   private static String cut(String text) {

@@ -2,6 +2,7 @@ package dev.skein.worker.agent.task;
 
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Healthcheck;
@@ -102,7 +103,7 @@ public record WorkerTask(
                 || isUnhealthy()
             ? null
             : health.probeAt();
-    return due == null || (probeAt != null && probeAt.isBefore(due)) ? probeAt : due;
+    return Times.earlier(due, probeAt);
   }
 
   /// Whether the mesh or a virtual IP may send connections to this task.

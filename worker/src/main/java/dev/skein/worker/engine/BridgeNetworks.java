@@ -31,7 +31,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /// The networks that users create for this node alone. Each has a file; the addresses in use follow
 /// from the containers' files. Thread-safe.
@@ -120,14 +119,13 @@ final class BridgeNetworks {
     require(
         Set.of("", "default").contains(spec.getIpam().getDriver()),
         "IPAM driver '%s' is not supported: leave it out".formatted(spec.getIpam().getDriver()));
-    Stream.concat(
-            spec.getOptionsMap().keySet().stream(),
-            spec.getIpam().getOptionsMap().keySet().stream())
-        .forEach(
-            option ->
-                require(
-                    option.equals(Networks.MTU_OPTION),
-                    "the option " + option + " is not supported in a bridge network"));
+    for (var options : List.of(spec.getOptionsMap(), spec.getIpam().getOptionsMap())) {
+      for (var option : options.keySet()) {
+        require(
+            option.equals(Networks.MTU_OPTION),
+            "the option " + option + " is not supported in a bridge network");
+      }
+    }
     var mtu = spec.getOptionsMap().get(Networks.MTU_OPTION);
     require(
         mtu == null

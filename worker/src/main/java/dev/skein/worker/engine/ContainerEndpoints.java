@@ -124,18 +124,17 @@ final class ContainerEndpoints {
 
   private static NetworkSettings checked(
       NetworkSettings settings, HostConfig host, BridgeNetworks bridges) {
-    settings
-        .getNetworksMap()
-        .forEach(
-            (network, endpoint) -> {
-              check(network, endpoint);
-              var bridge = bridges.of(network, endpoint);
-              if (bridge.isPresent()) {
-                BridgeSubnets.check(bridge.get(), endpoint.getIpamConfig());
-              } else {
-                checkUnbridged(network, endpoint);
-              }
-            });
+    for (var entry : settings.getNetworksMap().entrySet()) {
+      var network = entry.getKey();
+      var endpoint = entry.getValue();
+      check(network, endpoint);
+      var bridge = bridges.of(network, endpoint);
+      if (bridge.isPresent()) {
+        BridgeSubnets.check(bridge.get(), endpoint.getIpamConfig());
+      } else {
+        checkUnbridged(network, endpoint);
+      }
+    }
     var alone =
         RunOptions.ports(host.getPortBindingsMap()).isEmpty() && settings.getNetworksCount() == 1;
     require(

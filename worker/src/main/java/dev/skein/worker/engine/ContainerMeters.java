@@ -31,11 +31,7 @@ final class ContainerMeters {
   private static List<String> row(ProcessStat process) {
     var time = Duration.ofSeconds(process.cpuTicks() / ProcFs.TICKS_PER_SECOND);
     return List.of(
-        ProcFs.table(process.pid() + "/status").stream()
-            .filter(line -> line.startsWith("Uid:"))
-            .map(line -> line.split("\\s+", -1)[1])
-            .findFirst()
-            .orElse("?"),
+        ProcFs.fields(process.pid(), "status").getOrDefault("Uid", "?").split("\\s+", -1)[0],
         Long.toString(process.pid()),
         Long.toString(process.parent()),
         "%02d:%02d:%02d".formatted(time.toHours(), time.toMinutesPart(), time.toSecondsPart()),

@@ -209,12 +209,10 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
     change(
         caller,
         request.getContainer(),
-        container ->
-            containers
-                .oneOffs()
-                .reconnect(
-                    container.getId(),
-                    ContainerEndpoints.with(container, request, containers.bridges())));
+        container -> {
+          var wanted = ContainerEndpoints.with(container, request, containers.bridges());
+          containers.oneOffs().reconnect(container.getId(), wanted);
+        });
   }
 
   @Override
@@ -222,13 +220,11 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
     change(
         caller,
         request.getContainer(),
-        container ->
-            containers
-                .oneOffs()
-                .reconnect(
-                    container.getId(),
-                    ContainerEndpoints.without(
-                        container, request.getNetwork(), containers.bridges())));
+        container -> {
+          var wanted =
+              ContainerEndpoints.without(container, request.getNetwork(), containers.bridges());
+          containers.oneOffs().reconnect(container.getId(), wanted);
+        });
   }
 
   @Override

@@ -177,14 +177,13 @@ final class NodeContainers implements ContainerAccess.Listener {
   @Override
   public void started(RunningTask container) {
     awaitEnd(container.id());
-    byId(container.id())
-        .ifPresent(
-            info -> {
-              if (!ContainerAccess.isOneOff(info.getId())) {
-                events.publish(info, "create");
-              }
-              events.publish(info, "start");
-            });
+    var info = byId(container.id()).orElse(null);
+    if (info != null) {
+      if (!ContainerAccess.isOneOff(info.getId())) {
+        events.publish(info, "create");
+      }
+      events.publish(info, "start");
+    }
     watch(container, Instant.MIN);
   }
 
@@ -212,13 +211,10 @@ final class NodeContainers implements ContainerAccess.Listener {
             }
           });
     }
-    byId(container.id())
-        .ifPresent(
-            info -> {
-              var _ =
-                  ends.put(
-                      info.getId(), container.exit().thenAccept(exit -> ended(info, exit, since)));
-            });
+    var info = byId(id).orElse(null);
+    if (info != null) {
+      var _ = ends.put(info.getId(), container.exit().thenAccept(exit -> ended(info, exit, since)));
+    }
   }
 
   private void ended(ContainerInfo started, Exit exit, Instant since) {

@@ -96,12 +96,9 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
     node.detach(container.getId());
     keepOnly(container, NetworkSettings.getDefaultInstance());
     var settings = NetworkSettings.newBuilder();
-    container
-        .getNetworkSettings()
-        .getNetworksMap()
-        .forEach(
-            (network, endpoint) ->
-                settings.putNetworks(network, ContainerEndpoints.unaddressed(endpoint)));
+    for (var entry : container.getNetworkSettings().getNetworksMap().entrySet()) {
+      settings.putNetworks(entry.getKey(), ContainerEndpoints.unaddressed(entry.getValue()));
+    }
     return settings.build();
   }
 
@@ -121,23 +118,15 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
       throws IOException, InterruptedException {
     var all = overlays.obtain(container.getId(), requests(container, wanted));
     var given = new Given(all, List.copyOf(all.values()), new ArrayList<>());
-    wanted
-        .getNetworksMap()
-        .forEach(
-            (name, endpoint) ->
-                bridges
-                    .of(name, endpoint)
-                    .ifPresent(
-                        network -> {
-                          var link = link(container, network, endpoint);
-                          given.bridges.add(link);
-                          all.put(
-                              name,
-                              NetworkAttachment.newBuilder()
-                                  .setNetworkId(network.getId())
-                                  .addAllAddresses(link.getAddressesList())
-                                  .build());
-                        }));
+    for (var entry : wanted.getNetworksMap().entrySet()) {
+      var network = bridges.of(entry.getKey(), entry.getValue());
+      if (network.isPresent()) {
+        var link = link(container, network.get(), entry.getValue());
+        given.bridges.add(link);
+        var attachment = NetworkAttachment.newBuilder().setNetworkId(network.get().getId());
+        all.put(entry.getKey(), attachment.addAllAddresses(link.getAddressesList()).build());
+      }
+    }
     return given;
   }
 

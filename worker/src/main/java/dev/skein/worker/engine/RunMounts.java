@@ -9,6 +9,7 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.TmpfsOptions;
 import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.volume.VolumeStore;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -18,7 +19,6 @@ import java.util.regex.Pattern;
 
 /// Reads the several ways in which `docker run` names mounts. Pure.
 final class RunMounts {
-  private static final String ANONYMOUS = "com.docker.volume.anonymous";
   private static final Pattern SIZE =
       Pattern.compile("size=([0-9]{1,9})([kmg]?)", Pattern.CASE_INSENSITIVE);
   private static final int BITS_PER_UNIT = 10;
@@ -63,7 +63,7 @@ final class RunMounts {
 
   private static MountSpec named(String containerId, MountSpec mount) {
     var named = mount.toBuilder().setSource(name(containerId, mount));
-    named.getVolumeOptionsBuilder().putLabels(ANONYMOUS, "");
+    named.getVolumeOptionsBuilder().putLabels(VolumeStore.ANONYMOUS, "");
     return named.build();
   }
 

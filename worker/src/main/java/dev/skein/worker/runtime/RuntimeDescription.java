@@ -20,12 +20,4 @@ public record RuntimeDescription(String missing, List<Feature> features, @Nullab
   public RuntimeDescription {
     features = List.copyOf(features);
   }
-
-  /// The feature's entry. Throws [IllegalArgumentException] for an unknown name.
-  public Feature feature(String name) {
-    return features.stream()
-        .filter(feature -> feature.name().equals(name))
-        .findFirst()
-        .orElseThrow(() -> new IllegalArgumentException("no runtime feature \"" + name + "\""));
-  }
 }

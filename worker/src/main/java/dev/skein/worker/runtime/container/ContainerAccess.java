@@ -179,11 +179,11 @@ public final class ContainerAccess {
 
   /// Lets the container's input end when all pipes of [#input] are closed.
   public void releaseInput(String id) throws IOException {
-    ContainerCommand.releaseInput(engine, runtime.find(id).process());
+    engine.releaseInput(runtime.find(id).process());
   }
 
   /// Sets the size of the container's terminal.
   public void resize(String id, TerminalSize size) throws IOException {
-    ContainerCommand.resizeTerminal(engine, runtime.find(id).process(), size);
+    engine.resize(runtime.find(id).process(), size);
   }
 }

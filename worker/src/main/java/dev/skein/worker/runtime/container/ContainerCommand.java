@@ -1,10 +1,8 @@
 package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
-import dev.skein.containerd.CloseIoRequest;
 import dev.skein.containerd.ExecRequest;
 import dev.skein.containerd.ProcessRequest;
-import dev.skein.containerd.ResizePtyRequest;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Signal;
@@ -98,33 +96,6 @@ final class ContainerCommand implements UserCommand.Piped {
     return MARK + "=" + id;
   }
 
-  /// The shim keeps the input's FIFO open for writing until it is told otherwise.
-  static void releaseInput(Engine engine, ProcessRequest process) throws IOException {
-    engine
-        .containerd()
-        .runUnlessGone(
-            "tasks.v1.Tasks/CloseIO",
-            CloseIoRequest.newBuilder()
-                .setContainerId(process.getContainerId())
-                .setExecId(process.getExecId())
-                .setStdin(true)
-                .build());
-  }
-
-  static void resizeTerminal(Engine engine, ProcessRequest process, TerminalSize size)
-      throws IOException {
-    engine
-        .containerd()
-        .runUnlessGone(
-            "tasks.v1.Tasks/ResizePty",
-            ResizePtyRequest.newBuilder()
-                .setContainerId(process.getContainerId())
-                .setExecId(process.getExecId())
-                .setHeight(size.getRows())
-                .setWidth(size.getColumns())
-                .build());
-  }
-
   @Override
   public Stdio stdio() {
     return stdio;
@@ -132,13 +103,13 @@ final class ContainerCommand implements UserCommand.Piped {
 
   @Override
   public void endInput() throws IOException {
-    releaseInput(engine, process);
+    engine.releaseInput(process);
     stdio.input().close();
   }
 
   @Override
   public void resize(TerminalSize size) throws IOException {
-    resizeTerminal(engine, process, size);
+    engine.resize(process, size);
   }
 
   @Override

@@ -145,12 +145,8 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     if (!missing.isEmpty()) {
       return new RuntimeDescription(missing, List.of());
     }
-    var features = new ArrayList<Feature>();
-    for (var feature : services.containment().features()) {
-      if (!feature.name().equals(Feature.PROCESS_TREE)) {
-        features.add(feature);
-      }
-    }
+    var features = new ArrayList<>(services.containment().features());
+    features.removeIf(feature -> feature.name().equals(Feature.PROCESS_TREE));
     features.add(new Feature(Feature.PROCESS_TREE, true, "a pid namespace"));
     if (privileged) {
       features.add(new Feature(ContainerSettings.PRIVILEGED, true, "allowed"));

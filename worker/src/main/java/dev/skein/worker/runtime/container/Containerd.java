@@ -6,6 +6,7 @@ import dev.skein.containerd.Container;
 import dev.skein.containerd.CreateNamespaceRequest;
 import dev.skein.containerd.DeleteRequest;
 import dev.skein.containerd.ListContainersResponse;
+import dev.skein.containerd.ListImagesResponse;
 import dev.skein.containerd.ListRequest;
 import dev.skein.containerd.Mount;
 import dev.skein.containerd.MountsResponse;
@@ -74,18 +75,14 @@ final class Containerd implements AutoCloseable {
   private final String namespace;
 
   private Containerd(
-      ManagedChannel connection,
-      EventLoopGroup threads,
-      String namespace,
-      Metadata.@Nullable Key<String> key,
-      String value) {
+      ManagedChannel connection, EventLoopGroup threads, String namespace, String lease) {
     this.connection = connection;
     this.threads = threads;
     this.namespace = namespace;
     var headers = new Metadata();
     headers.put(NAMESPACE, namespace);
-    if (key != null) {
-      headers.put(key, value);
+    if (!lease.isEmpty()) {
+      headers.put(LEASE, lease);
     }
     channel =
         ClientInterceptors.intercept(
@@ -113,12 +110,12 @@ final class Containerd implements AutoCloseable {
             .maxInboundMessageSize(MESSAGE_BYTES_MAX)
             .usePlaintext()
             .build();
-    return new Containerd(connection, threads, namespace, null, "");
+    return new Containerd(connection, threads, namespace, "");
   }
 
   /// The same, where whatever is made is kept as long as the lease. Not to be closed.
   Containerd under(String lease) {
-    return new Containerd(connection, threads, namespace, LEASE, lease);
+    return new Containerd(connection, threads, namespace, lease);
   }
 
   /// Makes the namespace unless it exists.
@@ -189,6 +186,10 @@ final class Containerd implements AutoCloseable {
   List<Container> containers() throws ContainerdException {
     return list("containers.v1.Containers", ListContainersResponse.getDefaultInstance())
         .getContainersList();
+  }
+
+  List<dev.skein.containerd.Image> images() throws ContainerdException {
+    return list("images.v1.Images", ListImagesResponse.getDefaultInstance()).getImagesList();
   }
 
   static SnapshotRequest snapshot(String key) {

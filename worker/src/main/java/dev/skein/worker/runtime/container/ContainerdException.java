@@ -3,12 +3,9 @@ package dev.skein.worker.runtime.container;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.io.Serial;
 
 /// containerd refused a call, or did not answer it.
 final class ContainerdException extends IOException {
-  @Serial private static final long serialVersionUID = 1L;
-
   private final Status.Code code;
 
   ContainerdException(String method, StatusRuntimeException cause) {

@@ -5,6 +5,7 @@ import com.google.protobuf.Any;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Empty;
 import com.google.protobuf.Message;
+import dev.skein.containerd.CloseIoRequest;
 import dev.skein.containerd.Container;
 import dev.skein.containerd.ContainerMessage;
 import dev.skein.containerd.CreateTaskRequest;
@@ -12,7 +13,6 @@ import dev.skein.containerd.ExecRequest;
 import dev.skein.containerd.GetTaskResponse;
 import dev.skein.containerd.IdRequest;
 import dev.skein.containerd.KillRequest;
-import dev.skein.containerd.ListImagesResponse;
 import dev.skein.containerd.ListLeasesResponse;
 import dev.skein.containerd.ListSnapshotsRequest;
 import dev.skein.containerd.ListSnapshotsResponse;
@@ -21,12 +21,14 @@ import dev.skein.containerd.MountsResponse;
 import dev.skein.containerd.PidResponse;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.containerd.ProcessStatus;
+import dev.skein.containerd.ResizePtyRequest;
 import dev.skein.containerd.SnapshotInfo;
 import dev.skein.containerd.StartResponse;
 import dev.skein.containerd.VersionResponse;
 import dev.skein.containerd.WaitResponse;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.host.process.Signal;
+import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.volume.DiskBase;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -163,19 +165,16 @@ final class Engine implements AutoCloseable {
 
   /// Makes a container without a process.
   void record(String id, String image, JsonObject spec) throws IOException {
-    containerd()
-        .run(
-            "containers.v1.Containers/Create",
-            ContainerMessage.newBuilder()
-                .setContainer(
-                    Container.newBuilder()
-                        .setId(id)
-                        .setImage(image)
-                        .setRuntime(Container.Runtime.newBuilder().setName("io.containerd.runc.v2"))
-                        .setSpec(any("Spec", spec))
-                        .setSnapshotter(Containerd.SNAPSHOTTER)
-                        .setSnapshotKey(id))
-                .build());
+    var container =
+        Container.newBuilder()
+            .setId(id)
+            .setImage(image)
+            .setRuntime(Container.Runtime.newBuilder().setName("io.containerd.runc.v2"))
+            .setSpec(any("Spec", spec))
+            .setSnapshotter(Containerd.SNAPSHOTTER)
+            .setSnapshotKey(id);
+    var request = ContainerMessage.newBuilder().setContainer(container).build();
+    containerd().run("containers.v1.Containers/Create", request);
   }
 
   /// Removes the [#record] and the files of a container that has no process.
@@ -227,27 +226,46 @@ final class Engine implements AutoCloseable {
   ///
   /// @param all whether to send it to all other processes of the container too
   void kill(ProcessRequest process, Signal signal, boolean all) throws IOException {
-    containerd()
-        .runUnlessGone(
-            "tasks.v1.Tasks/Kill",
-            KillRequest.newBuilder()
-                .setContainerId(process.getContainerId())
-                .setExecId(process.getExecId())
-                .setSignal(signal.number())
-                .setAll(all)
-                .build());
+    unlessGone(
+        "tasks.v1.Tasks/Kill",
+        KillRequest.newBuilder()
+            .setContainerId(process.getContainerId())
+            .setExecId(process.getExecId())
+            .setSignal(signal.number())
+            .setAll(all)
+            .build());
+  }
+
+  /// Ends a process's input. The shim keeps the FIFO open for writing until it is told otherwise.
+  void releaseInput(ProcessRequest process) throws IOException {
+    unlessGone(
+        "tasks.v1.Tasks/CloseIO",
+        CloseIoRequest.newBuilder()
+            .setContainerId(process.getContainerId())
+            .setExecId(process.getExecId())
+            .setStdin(true)
+            .build());
+  }
+
+  void resize(ProcessRequest process, TerminalSize size) throws IOException {
+    unlessGone(
+        "tasks.v1.Tasks/ResizePty",
+        ResizePtyRequest.newBuilder()
+            .setContainerId(process.getContainerId())
+            .setExecId(process.getExecId())
+            .setHeight(size.getRows())
+            .setWidth(size.getColumns())
+            .build());
   }
 
   /// What the container was made of.
   JsonObject spec(String id) throws IOException {
-    var container =
+    var request = IdRequest.newBuilder().setId(id).build();
+    var answer =
         containerd()
-            .call(
-                "containers.v1.Containers/Get",
-                IdRequest.newBuilder().setId(id).build(),
-                ContainerMessage.getDefaultInstance())
-            .getContainer();
-    return ContentStore.parse(container.getSpec().getValue().toByteArray(), "container " + id);
+            .call("containers.v1.Containers/Get", request, ContainerMessage.getDefaultInstance());
+    var spec = answer.getContainer().getSpec();
+    return ContentStore.parse(spec.getValue().toByteArray(), "container " + id);
   }
 
   /// Makes another process in a container.
@@ -366,8 +384,7 @@ final class Engine implements AutoCloseable {
         all.list("leases.v1.Leases", ListLeasesResponse.getDefaultInstance()).getLeasesList()) {
       all.delete("leases.v1.Leases/Delete", lease.getId());
     }
-    for (var image :
-        all.list("images.v1.Images", ListImagesResponse.getDefaultInstance()).getImagesList()) {
+    for (var image : all.images()) {
       all.delete("images.v1.Images/Delete", image.getName());
     }
     unlessGone("namespaces.v1.Namespaces/Delete", IdRequest.newBuilder().setId(namespace).build());

@@ -3,7 +3,6 @@ package dev.skein.worker.runtime.container;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import java.util.List;
-import java.util.stream.StreamSupport;
 
 /// An image that is unpacked on this node.
 ///
@@ -25,9 +24,7 @@ record Image(String name, String snapshot, JsonObject config) {
   /// A list of the configuration; empty when it has none.
   List<String> list(String field) {
     return has(field)
-        ? StreamSupport.stream(config.getAsJsonArray(field).spliterator(), false)
-            .map(JsonElement::getAsString)
-            .toList()
+        ? config.getAsJsonArray(field).asList().stream().map(JsonElement::getAsString).toList()
         : List.of();
   }
 

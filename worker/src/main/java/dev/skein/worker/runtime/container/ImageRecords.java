@@ -7,7 +7,6 @@ import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.GetImageResponse;
 import dev.skein.containerd.IdRequest;
 import dev.skein.containerd.ImageRequest;
-import dev.skein.containerd.ListImagesResponse;
 import dev.skein.containerd.ListRequest;
 import dev.skein.containerd.PluginsResponse;
 import dev.skein.containerd.SnapshotUsage;
@@ -44,13 +43,10 @@ final class ImageRecords {
   /// What the image's name stands for on this node, or null.
   @Nullable Descriptor stored(ImageName name) throws ContainerdException {
     try {
-      return containerd
-          .call(
-              "images.v1.Images/Get",
-              IdRequest.newBuilder().setId(name.canonical().toString()).build(),
-              GetImageResponse.getDefaultInstance())
-          .getImage()
-          .getTarget();
+      var request = IdRequest.newBuilder().setId(name.canonical().toString()).build();
+      var answer =
+          containerd.call("images.v1.Images/Get", request, GetImageResponse.getDefaultInstance());
+      return answer.getImage().getTarget();
     } catch (ContainerdException e) {
       if (e.isNotFound()) {
         return null;
@@ -172,10 +168,7 @@ final class ImageRecords {
   List<Stored> all() throws ContainerdException {
     var names = new HashMap<String, List<ImageName>>();
     var times = new HashMap<String, Instant>();
-    for (var record :
-        containerd
-            .list("images.v1.Images", ListImagesResponse.getDefaultInstance())
-            .getImagesList()) {
+    for (var record : containerd.images()) {
       // Other programs may put anything into the namespace.
       if (ImageName.isValid(record.getName())) {
         var id = record.getTarget().getDigest();

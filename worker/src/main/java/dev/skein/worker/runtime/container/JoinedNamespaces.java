@@ -19,7 +19,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Puts a container into the namespaces of other containers, and gives it the files that belong to
 /// those namespaces.
-final class JoinedNamespaces {
+///
+/// @param container names its owners by the ids of their tasks
+record JoinedNamespaces(ContainerRuntime runtime, ContainerSpec container) {
   private static final String SHM = "/dev/shm";
   private static final long SHM_BYTES = 64L << 20;
 
@@ -28,15 +30,6 @@ final class JoinedNamespaces {
 
   /// `MNT_DETACH` and `UMOUNT_NOFOLLOW`.
   private static final int UNMOUNT_FLAGS = 0b1010;
-
-  private final ContainerRuntime runtime;
-  private final ContainerSpec container;
-
-  /// @param container names its owners by the ids of their tasks
-  JoinedNamespaces(ContainerRuntime runtime, ContainerSpec container) {
-    this.runtime = runtime;
-    this.container = container;
-  }
 
   /// As in Docker, a container in another's network has that one's host name.
   String hostname(String taskId, @Nullable Network network) throws IOException {

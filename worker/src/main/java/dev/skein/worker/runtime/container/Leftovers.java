@@ -7,7 +7,6 @@ import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
@@ -24,7 +23,6 @@ final class Leftovers {
   private static final Logger LOG = LoggerFactory.getLogger(Leftovers.class);
   private static final Duration RETRY = Duration.ofSeconds(5);
 
-  private final Path tasksDirectory;
   private final Engine engine;
   private final TaskServices services;
   private final VolumeStore volumes;
@@ -34,7 +32,6 @@ final class Leftovers {
     this.engine = engine;
     this.services = services;
     this.volumes = volumes;
-    tasksDirectory = services.tasksDirectory();
   }
 
   /// Removes everything of a task, with its anonymous volumes.
@@ -88,7 +85,7 @@ final class Leftovers {
 
   private boolean isNoTask(String id) {
     // A directory that can't be read may be there.
-    return Files.notExists(tasksDirectory.resolve(id)) && !spared.test(id);
+    return Files.notExists(services.directory(id).path()) && !spared.test(id);
   }
 
   /// Leaves alone what the tasks of another runtime hold.
@@ -106,7 +103,7 @@ final class Leftovers {
   /// Ends and removes all containers, the images and the namespace. Named volumes stay.
   void purge() throws IOException {
     var ids = new HashSet<String>();
-    try (var entries = Files.newDirectoryStream(tasksDirectory)) {
+    try (var entries = Files.newDirectoryStream(services.tasksDirectory())) {
       entries.forEach(entry -> ids.add(entry.getFileName().toString()));
     }
     for (var id : ids) {
@@ -119,6 +116,6 @@ final class Leftovers {
       removeContainer(id);
     }
     engine.purge();
-    FileTree.delete(tasksDirectory);
+    FileTree.delete(services.tasksDirectory());
   }
 }

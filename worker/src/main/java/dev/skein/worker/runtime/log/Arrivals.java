@@ -6,8 +6,6 @@ import java.util.Arrays;
 /// A reader's copy of an [ArrivalIndex], with little more than [ArrivalIndex#MAX_PAIRS] pairs.
 final class Arrivals {
 
-  private static final long NANOS = 1_000_000_000L;
-
   private long[] values;
   private int length;
 
@@ -43,7 +41,6 @@ final class Arrivals {
         low = middle + 1;
       }
     }
-    var nanos = values[low * 2 + 1];
-    return Instant.ofEpochSecond(Math.floorDiv(nanos, NANOS), Math.floorMod(nanos, NANOS));
+    return Instant.EPOCH.plusNanos(values[low * 2 + 1]);
   }
 }

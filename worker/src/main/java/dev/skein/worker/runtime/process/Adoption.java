@@ -20,15 +20,9 @@ import org.slf4j.LoggerFactory;
 ///
 /// If an essential file of a task is damaged, its processes are ended and it is reported as lost,
 /// with the reason. Its files stay until it is removed.
-final class Adoption {
+record Adoption(TaskServices services) {
 
   private static final Logger LOG = LoggerFactory.getLogger(Adoption.class);
-
-  private final TaskServices services;
-
-  Adoption(TaskServices services) {
-    this.services = services;
-  }
 
   /// The tasks found. The leftovers have no processes, so they can be removed later.
   ///

@@ -8,6 +8,7 @@ import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.TaskRuntime;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -21,8 +22,6 @@ final class JoinedCommand {
 
   /// The exit code that a shell shows after SIGKILL.
   private static final int KILLED_CODE = 137;
-
-  private static final int CHUNK_BYTES = 1024;
 
   private final Process process;
   private final ProcessTree tree;
@@ -47,10 +46,7 @@ final class JoinedCommand {
         }
         length += count;
       }
-      var rest = new byte[CHUNK_BYTES];
-      while (length == kept.length && in.read(rest) >= 0) {
-        // Dropped.
-      }
+      in.transferTo(OutputStream.nullOutputStream());
     } catch (IOException e) {
       // The pipe was closed when the command was killed; earlier output counts.
     }

@@ -32,11 +32,6 @@ public record ProcessRuntimeConfig(
     }
   }
 
-  /// A configuration without additional programs.
-  public ProcessRuntimeConfig(Path directory, String daemonId, LogPolicy logs, boolean cgroups) {
-    this(directory, daemonId, logs, cgroups, List.of());
-  }
-
   /// The usual configuration.
   public static ProcessRuntimeConfig of(Path directory, String daemonId, List<Path> programs) {
     return new ProcessRuntimeConfig(directory, daemonId, LogPolicy.DEFAULT, true, programs);

@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /// Checks whether a task can run on this node.
-final class SpecCheck {
+///
+/// @param features the features of this node, enforced or not
+/// @param systemCharset the charset in which the JVM passes strings to the system
+record SpecCheck(List<Feature> features, Charset systemCharset) {
 
   /// Linux allows 128 KiB for one argument or variable.
   static final int MAX_STRING_BYTES = 120 * 1024;
@@ -24,16 +27,6 @@ final class SpecCheck {
   static final int MAX_ENTRIES = 4096;
 
   private static final String ID = "[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}";
-
-  private final List<Feature> features;
-  private final Charset systemCharset;
-
-  /// @param features the features of this node, enforced or not
-  /// @param systemCharset the charset in which the JVM passes strings to the system
-  SpecCheck(List<Feature> features, Charset systemCharset) {
-    this.features = features;
-    this.systemCharset = systemCharset;
-  }
 
   void checkId(String id) throws RuntimeRejection {
     if (!id.matches(ID)) {

@@ -67,7 +67,7 @@ final class SupervisedTask extends StartedTask {
   /// Starts to watch the task.
   void watch() throws IOException {
     if (damage != null) {
-      giveUp(damage);
+      Thread.ofVirtual().name("task-exit").start(() -> finish(damage));
     } else if (started == null) {
       finish("the node restarted while it ran");
     } else {
@@ -76,10 +76,6 @@ final class SupervisedTask extends StartedTask {
       }
       services.watcher().watch(started.supervisor(), this::supervisorGone);
     }
-  }
-
-  private void giveUp(String reason) {
-    Thread.ofVirtual().name("task-exit").start(() -> finish(reason));
   }
 
   private void supervisorGone() {

@@ -43,11 +43,6 @@ final class DiskVolumes {
         name, Files.createDirectories(volumes.resolve(name).resolve("_data")));
   }
 
-  /// See [VolumeStore#start].
-  VolumeStore.Start start(String taskId) throws IOException {
-    return store.start(taskId);
-  }
-
   void open(String taskId, Set<String> volumes) throws RuntimeRejection {
     for (var volume : volumes) {
       var other = opened.putIfAbsent(volume, taskId);
@@ -65,9 +60,5 @@ final class DiskVolumes {
 
   void close(String taskId) {
     opened.values().removeIf(taskId::equals);
-  }
-
-  void release(String taskId) throws IOException {
-    store.release(taskId::equals);
   }
 }

@@ -48,8 +48,6 @@ public final class Qmp implements AutoCloseable {
 
   /// QEMU has answered a command with an error.
   public static final class Refusal extends IOException {
-    private static final long serialVersionUID = 1;
-
     Refusal(String message) {
       super(message);
     }

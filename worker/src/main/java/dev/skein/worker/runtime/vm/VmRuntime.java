@@ -158,7 +158,7 @@ public final class VmRuntime implements TaskRuntime {
     public Prepared prepare(TaskSpec spec) throws RuntimeRejection, IOException {
       var prepared = prepare(spec, mount -> volumes.acquire(spec.id(), mount));
       return given -> {
-        try (var _ = volumes.start(spec.id())) {
+        try (var _ = store.start(spec.id())) {
           var root = prepared.root();
           if (!root.volume().isEmpty() && store.disks().isEmpty(root.volume())) {
             retirePredecessors(spec);
@@ -413,7 +413,7 @@ public final class VmRuntime implements TaskRuntime {
       machine.view().exit().join();
     }
     retire(taskId);
-    volumes.release(taskId);
+    store.release(taskId::equals);
     FileTree.delete(directory(taskId).path());
     machines.remove(taskId);
   }

@@ -15,6 +15,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -138,7 +139,7 @@ class AgentDeathTest {
             directory,
             "nobody",
             "id -u; echo $HOME; setsid --fork sleep 1000; exec sleep 1000");
-    var config = new ProcessRuntimeConfig(directory, "nobody", LogPolicy.DEFAULT, false);
+    var config = new ProcessRuntimeConfig(directory, "nobody", LogPolicy.DEFAULT, false, List.of());
     try (var runtime = ProcessRuntime.open(config, InstantSource.system())) {
       var output = directory.resolve("tasks/t0/log/stdout");
       RuntimeLab.await(() -> Files.readString(output).lines().count() == 2);
@@ -146,7 +147,8 @@ class AgentDeathTest {
 
       agent.destroyForcibly().waitFor();
       assertThat(runtime.adopt()).containsOnlyKeys("t0");
-      assertThat(runtime.describe().feature(Feature.MEMORY_LIMIT).enforced()).isFalse();
+      assertThat(runtime.describe().features())
+          .anyMatch(it -> it.name().equals(Feature.MEMORY_LIMIT) && !it.enforced());
       runtime.stop("t0", Signal.TERM, Duration.ofSeconds(20)).get(30, TimeUnit.SECONDS);
       runtime.remove("t0");
       assertThat(

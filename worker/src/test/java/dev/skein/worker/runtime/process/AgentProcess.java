@@ -28,7 +28,11 @@ final class AgentProcess {
     try (var runtime =
         ProcessRuntime.open(
             new ProcessRuntimeConfig(
-                Path.of(args[0]), args[1], LogPolicy.DEFAULT, Boolean.parseBoolean(args[2])),
+                Path.of(args[0]),
+                args[1],
+                LogPolicy.DEFAULT,
+                Boolean.parseBoolean(args[2]),
+                List.of()),
             InstantSource.system())) {
       runtime.adopt();
       for (var i = 3; i < args.length; i++) {

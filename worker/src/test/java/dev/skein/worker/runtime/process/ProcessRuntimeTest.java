@@ -300,7 +300,8 @@ class ProcessRuntimeTest {
   void limitsAreEnforcedInCgroups() throws Exception {
     try (var lab = new RuntimeLab(true)) {
       var description = lab.runtime().describe();
-      assertThat(description.feature(Feature.MEMORY_LIMIT).enforced()).isTrue();
+      assertThat(description.features())
+          .anyMatch(it -> it.name().equals(Feature.MEMORY_LIMIT) && it.enforced());
 
       var hungry =
           lab.run(

@@ -51,7 +51,8 @@ final class RuntimeLab implements AutoCloseable {
 
   private ProcessRuntime open() throws IOException {
     return ProcessRuntime.open(
-        new ProcessRuntimeConfig(directory, daemonId, logs, cgroups), InstantSource.system());
+        new ProcessRuntimeConfig(directory, daemonId, logs, cgroups, List.of()),
+        InstantSource.system());
   }
 
   ProcessRuntime runtime() {

@@ -46,11 +46,6 @@ public record Seed(
   }
 
   /// The disk's content. The same input gives the same bytes.
-  public byte[] image() throws IOException, RuntimeRejection {
-    return image("");
-  }
-
-  /// As [#image()], for a machine that may have adopted a disk.
   ///
   /// @param adopted the task whose disk the machine has adopted, or ""
   public byte[] image(String adopted) throws IOException, RuntimeRejection {

@@ -19,7 +19,7 @@ class SeedTest {
       spec.addMounts(MountSpec.newBuilder().setTarget("/").setSource(keptDisk));
     }
     var seed = new Seed(task, spec.build(), VmSpec.getDefaultInstance(), env, List.of(), List.of());
-    return new String(seed.image(), UTF_8);
+    return new String(seed.image(""), UTF_8);
   }
 
   @Test

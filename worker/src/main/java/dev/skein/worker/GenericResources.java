@@ -1,8 +1,6 @@
 package dev.skein.worker;
 
-import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.GenericResource;
-import dev.skein.proto.v1.NamedGenericResource;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -50,20 +48,14 @@ public final class GenericResources {
       if (!seen.add(text)) {
         throw new IllegalArgumentException("\"%s\" was given twice".formatted(text));
       }
-      resources.add(isCount ? discrete(kind, Long.parseLong(value)) : named(kind, value));
+      var resource = GenericResource.newBuilder();
+      if (isCount) {
+        resource.getDiscreteResourceSpecBuilder().setKind(kind).setValue(Long.parseLong(value));
+      } else {
+        resource.getNamedResourceSpecBuilder().setKind(kind).setValue(value);
+      }
+      resources.add(resource.build());
     }
     return List.copyOf(resources);
-  }
-
-  private static GenericResource discrete(String kind, long count) {
-    return GenericResource.newBuilder()
-        .setDiscreteResourceSpec(DiscreteGenericResource.newBuilder().setKind(kind).setValue(count))
-        .build();
-  }
-
-  private static GenericResource named(String kind, String name) {
-    return GenericResource.newBuilder()
-        .setNamedResourceSpec(NamedGenericResource.newBuilder().setKind(kind).setValue(name))
-        .build();
   }
 }

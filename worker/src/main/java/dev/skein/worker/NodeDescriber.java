@@ -169,10 +169,7 @@ public final class NodeDescriber {
 
   /// The architecture under Docker's name.
   private static String architecture(String jvmName) {
-    return switch (jvmName) {
-      case "amd64" -> "x86_64";
-      default -> jvmName;
-    };
+    return jvmName.equals("amd64") ? "x86_64" : jvmName;
   }
 
   private static String machineName() {

@@ -11,7 +11,6 @@ import dev.skein.model.Networks;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;
-import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
@@ -43,7 +42,6 @@ import dev.skein.worker.transfer.TransferConfig;
 import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.volume.VolumeOwners;
 import dev.skein.worker.volume.VolumeService;
-import io.grpc.BindableService;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -62,7 +60,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// A worker: the agent with the node's runtimes, network and mesh.
@@ -169,12 +166,8 @@ public final class WorkerNode implements AutoCloseable {
         Thread.ofPlatform()
             .name("worker-takeover")
             .unstarted(() -> takeOver(config, connector, listener));
-    Runnable changed =
-        () -> {
-          var _ = agent.thenAccept(_ -> describeAnew());
-        };
-    runtimes.machines().onChange(changed);
-    volumes.onChange(changed);
+    runtimes.machines().onChange(this::describeOnceTakenOver);
+    volumes.onChange(this::describeOnceTakenOver);
     mesh.onDrained(this::meshLetGo);
     mesh.onWaiting(this::meshWaits);
     meter =
@@ -190,7 +183,12 @@ public final class WorkerNode implements AutoCloseable {
         Thread.ofVirtual()
             .name("image-collector")
             .unstarted(() -> repeat(DISK_CHECK_PERIOD, this::tendImages));
-    local = new LocalServer(localServices());
+    var services = new ArrayList<>(engine.services());
+    services.add(new JoinedNetworksService(networks));
+    services.add(new VolumeService(runtimes.volumes(), volumes::users));
+    services.add(images);
+    services.add(new NetworkDoctorService(networks));
+    local = new LocalServer(services);
   }
 
   private void tendImages() {
@@ -201,16 +199,6 @@ public final class WorkerNode implements AutoCloseable {
   /// This node's exchange of blobs with the others.
   public Transfers transfers() {
     return transfers;
-  }
-
-  private List<BindableService> localServices() {
-    var services = new ArrayList<BindableService>();
-    services.add(new JoinedNetworksService(networks));
-    services.addAll(engine.services());
-    services.add(new VolumeService(runtimes.volumes(), volumes::users));
-    services.add(images);
-    services.add(new NetworkDoctorService(networks));
-    return services;
   }
 
   /// The way for images into and out of this node.
@@ -305,6 +293,10 @@ public final class WorkerNode implements AutoCloseable {
     tell(now -> now.describe(description()));
   }
 
+  private void describeOnceTakenOver() {
+    var _ = agent.thenAccept(_ -> describeAnew());
+  }
+
   private void meshLetGo(String taskId) {
     tell(present -> present.meshLetGo(taskId));
   }
@@ -363,13 +355,13 @@ public final class WorkerNode implements AutoCloseable {
   /// Tells the managers which root certificates this node trusts, PEM.
   public void trusts(String roots) {
     describer.trusts(roots);
-    var _ = agent.thenAccept(_ -> describeAnew());
+    describeOnceTakenOver();
   }
 
   /// Tells the managers to place no tasks here, and why; an empty reason ends that.
   public void refuseTasks(String reason) {
     describer.refuseTasks(reason);
-    var _ = agent.thenAccept(_ -> describeAnew());
+    describeOnceTakenOver();
   }
 
   /// See [Agent#stopAddressedTasks]; false until the tasks are taken over.
@@ -385,16 +377,15 @@ public final class WorkerNode implements AutoCloseable {
     engine.describe(description);
     volumes.describe(description);
     // Sorted, because the managers store every description that differs from the last.
-    new TreeMap<>(
-            mesh.status().failed().entrySet().stream()
-                .collect(Collectors.toMap(e -> e.getKey().toString(), Map.Entry::getValue)))
-        .forEach(
-            (port, reason) ->
-                description.addCapabilities(
-                    Capability.newBuilder()
-                        .setName("published port " + port)
-                        .setAvailable(false)
-                        .setReason(reason)));
+    var failed = new TreeMap<String, String>();
+    mesh.status().failed().forEach((port, reason) -> failed.put("published port " + port, reason));
+    failed.forEach(
+        (name, reason) ->
+            description
+                .addCapabilitiesBuilder()
+                .setName(name)
+                .setAvailable(false)
+                .setReason(reason));
     return description.build();
   }
 
@@ -414,9 +405,9 @@ public final class WorkerNode implements AutoCloseable {
         var name =
             Networks.shortId(warned.getKey())
                 + (task == null ? "" : " of " + task.assignment().getServiceName());
-        warned
-            .getValue()
-            .forEach(text -> names.computeIfAbsent(text, _ -> new ArrayList<>()).add(name));
+        for (var text : warned.getValue()) {
+          names.computeIfAbsent(text, _ -> new ArrayList<>()).add(name);
+        }
       }
     }
     return names;

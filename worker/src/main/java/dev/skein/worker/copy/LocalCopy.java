@@ -29,8 +29,6 @@ public final class LocalCopy {
 
   /// The node can't make this copy, so the volume must be read where it is.
   public static final class Impossible extends IOException {
-    private static final long serialVersionUID = 1;
-
     public Impossible(String message) {
       super(message);
     }

@@ -1,13 +1,11 @@
 package dev.skein.worker.registry;
 
 import java.io.IOException;
-import java.io.Serial;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /// A registry refused, or failed too often. Whatever was worth repeating has been repeated.
 public final class RegistryException extends IOException {
-  @Serial private static final long serialVersionUID = 1L;
   private final int status;
   private final @Nullable Duration retryAfter;
 

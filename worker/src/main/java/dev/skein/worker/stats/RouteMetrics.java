@@ -25,16 +25,14 @@ public final class RouteMetrics {
         "skein_route_open_connections",
         "Connections open now at the ports of the routes.",
         stats.getOpenConnections());
-    stats
-        .getRefusedMap()
-        .forEach(
-            (reason, count) ->
-                metrics.counter(
-                    "skein_route_unrouted_total",
-                    "Connections and requests turned away before a route was found.",
-                    count.longValue(),
-                    "reason",
-                    reason));
+    for (var refused : stats.getRefusedMap().entrySet()) {
+      metrics.counter(
+          "skein_route_unrouted_total",
+          "Connections and requests turned away before a route was found.",
+          refused.getValue().longValue(),
+          "reason",
+          refused.getKey());
+    }
     for (var counters : stats.getCountersList()) {
       var service = names.get(counters.getServiceId());
       if (service != null && counters.getPort() == 0) {

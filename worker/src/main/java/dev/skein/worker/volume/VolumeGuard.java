@@ -50,8 +50,6 @@ public final class VolumeGuard {
 
   /// A volume can't be used now, for the reason in the message.
   static final class Refusal extends IOException {
-    private static final long serialVersionUID = 1;
-
     Refusal(String message) {
       super(message);
     }

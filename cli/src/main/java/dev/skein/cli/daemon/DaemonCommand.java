@@ -86,13 +86,13 @@ public final class DaemonCommand implements CommandProvider {
             Flag.of(
                 "transfer-port",
                 "port",
-                "TCP port on which other nodes get images (default 7946); if it is taken, a free"
-                    + " one",
+                "TCP port on which other nodes get images, volumes and migrating guests (default"
+                    + " 7946); if it is taken, a free one",
                 DaemonCommand::port),
             Flag.of(
                 "transfer-rate",
                 "bytes",
-                "Limit for sending images to other nodes, per second, such as 50m (default none)",
+                "Limit for sending on the transfer port, per second, such as 50m (default none)",
                 Quantity::bytes),
             Flag.bool("no-remote-upgrade", "Refuse the packages of 'skein swarm upgrade'"),
             Flag.bool(

@@ -42,6 +42,12 @@ class VmFlagsTest {
   }
 
   @Test
+  void theWordAutoResetsASettingButStaysInUserData() throws IOException {
+    create("--vm", "--firmware", "auto", "--user-data", file("data", "auto"), "legacy");
+    assertThat(skein.body("POST")).contains("\"UserData\":\"auto\"").doesNotContain("Firmware");
+  }
+
+  @Test
   void aPrivateKeyIsRefusedWithoutBeingPrinted() throws IOException {
     var text = "-----BEGIN OPENSSH PRIVATE KEY-----\nhush\n";
     for (var value : new String[] {file("id", text), text}) {

@@ -1,5 +1,9 @@
 package dev.skein.cli;
 
+import static com.tngtech.archunit.base.DescribedPredicate.not;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,10 +14,11 @@ import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.ExitCode;
+import dev.skein.manager.admission.SpecCheck;
 import dev.skein.model.UserText;
+import dev.skein.state.seal.BoringSsl;
 import dev.skein.template.Template;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
@@ -29,17 +34,13 @@ import picocli.CommandLine;
 
 /// What makes the client start fast: it knows nothing of the daemon's libraries.
 class ClientPathTest {
-  private static final List<String> PACKAGES =
-      List.of(
-          "client",
-          "command",
-          "format",
-          "framework",
-          "progress",
-          "value",
-          "whoami",
-          "train",
-          "resident");
+  /// The packages that start or run daemons. All others belong to the client.
+  private static final String[] DAEMON_PACKAGES = {"dev.skein.cli.daemon..", "dev.skein.cli.dev.."};
+
+  /// The commands for stacks and images start with all jars, and may use these classes of the
+  /// daemon.
+  private static final DescribedPredicate<JavaClass> SHARED_WITH_DAEMON =
+      belongToAnyOf(SpecCheck.class, BoringSsl.class);
 
   private static final Set<String> PATH_METHODS =
       Set.of("at", "text", "texts", "pairs", "number", "flag", "array", "object", "make", "set");
@@ -61,35 +62,36 @@ class ClientPathTest {
   private static JavaClasses client() {
     // By path, because the tests of these packages may use whatever they like.
     JavaClasses all = new ClassFileImporter().importPath(Path.of(location(Main.class)));
-    return all.that(
-        DescribedPredicate.describe(
-            "belong to the client",
-            type ->
-                PACKAGES.stream()
-                    .anyMatch(name -> type.getPackageName().startsWith("dev.skein.cli." + name))));
+    return all.that(resideOutsideOfPackages(DAEMON_PACKAGES).and(not(belongToAnyOf(Main.class))));
   }
 
   @Test
   void theClientKnowsNoneOfTheDaemonsLibraries() {
     JavaClasses client = client();
-    assertThat(client).hasSizeGreaterThan(PACKAGES.size());
+    assertThat(client).hasSizeGreaterThan(300);
+    noClasses()
+        .that()
+        .resideOutsideOfPackages("dev.skein.cli.compose..", "dev.skein.cli.image..")
+        .should()
+        .dependOnClassesThat(SHARED_WITH_DAEMON)
+        .check(client);
     noClasses()
         .should()
-        .dependOnClassesThat()
-        .resideInAnyPackage(
-            "io.grpc..",
-            "io.netty..",
-            "org.slf4j..",
-            "java.util.logging..",
-            "java.net.http..",
-            "dev.skein.api.http..",
-            "dev.skein.api.route..",
-            "dev.skein.manager..",
-            "dev.skein.worker..",
-            "dev.skein.state..",
-            "dev.skein.node..",
-            "dev.skein.cli.daemon..",
-            "dev.skein.cli.dev..")
+        .dependOnClassesThat(
+            resideInAnyPackage(
+                    "io.grpc..",
+                    "io.netty..",
+                    "org.slf4j..",
+                    "java.util.logging..",
+                    "java.net.http..",
+                    "dev.skein.api.http..",
+                    "dev.skein.api.route..",
+                    "dev.skein.manager..",
+                    "dev.skein.worker..",
+                    "dev.skein.state..",
+                    "dev.skein.node..")
+                .or(resideInAnyPackage(DAEMON_PACKAGES))
+                .and(not(SHARED_WITH_DAEMON)))
         .orShould()
         .dependOnClassesThat()
         .haveFullyQualifiedName("com.google.gson.Gson")

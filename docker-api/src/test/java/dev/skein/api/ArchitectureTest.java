@@ -1,7 +1,10 @@
 package dev.skein.api;
 
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
@@ -11,20 +14,32 @@ import dev.skein.api.http.Request;
 /// Each package keeps to its subject.
 @AnalyzeClasses(packages = "dev.skein.api", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
+  private static final String SERVER = "dev.skein.api.http..";
+  private static final String ROUTES = "dev.skein.api.route..";
+  private static final String JSON = "dev.skein.api.json..";
+
+  /// After a move of their classes, the rules about these packages would check little or nothing.
+  @ArchTest
+  static void theRulesSeeTheirPackages(JavaClasses classes) {
+    assertThat(classes.that(resideInAPackage(SERVER))).hasSizeGreaterThan(20);
+    assertThat(classes.that(resideInAPackage(ROUTES))).hasSizeGreaterThan(50);
+    assertThat(classes.that(resideInAPackage(JSON))).hasSizeGreaterThan(5);
+  }
+
   @ArchTest
   static final ArchRule theServerKnowsNoRouteAndNoMessage =
       noClasses()
           .that()
-          .resideInAPackage("dev.skein.api.http")
+          .resideInAPackage(SERVER)
           .should()
           .dependOnClassesThat()
-          .resideInAnyPackage("dev.skein.api.route", "dev.skein.api.json", "dev.skein.proto..");
+          .resideInAnyPackage(ROUTES, JSON, "dev.skein.proto..");
 
   @ArchTest
   static final ArchRule theRoutesKnowNoTransport =
       noClasses()
           .that()
-          .resideInAnyPackage("dev.skein.api.route", "dev.skein.api.json")
+          .resideInAnyPackage(ROUTES, JSON)
           .should()
           .dependOnClassesThat()
           .resideInAPackage("io.netty..");
@@ -37,7 +52,7 @@ class ArchitectureTest {
   static final ArchRule theRoutesSeeOnlyWhatTheyDeclareOfARequest =
       noClasses()
           .that()
-          .resideInAPackage("dev.skein.api.route..")
+          .resideInAPackage(ROUTES)
           .should()
           .dependOnClassesThat()
           .belongToAnyOf(Request.class);

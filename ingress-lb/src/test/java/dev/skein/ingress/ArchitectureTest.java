@@ -1,5 +1,7 @@
 package dev.skein.ingress;
 
+import static com.tngtech.archunit.base.DescribedPredicate.greaterThan;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -11,6 +13,10 @@ import com.tngtech.archunit.lang.ArchRule;
     packages = "dev.skein.ingress",
     importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
+  @ArchTest
+  static final ArchRule theRulesSeeTheWholeModule =
+      classes().should().containNumberOfElements(greaterThan(100));
+
   @ArchTest
   static final ArchRule theMeshKnowsNeitherManagersNorWorkers =
       noClasses()

@@ -2,6 +2,7 @@ package dev.skein.system;
 
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClasses;
@@ -12,6 +13,7 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /// The dependencies between modules and packages, as ARCHITECTURE.md gives them. Only this module
 /// sees them all.
@@ -23,8 +25,7 @@ import java.util.Set;
       ArchitectureTest.NotGenerated.class
     })
 class ArchitectureTest {
-  /// What a module may use, by the word after `dev.skein`. The modules that are not listed combine
-  /// the others, and Maven refuses a circle among them.
+  /// What a module may use, by the word after `dev.skein`.
   private static final Map<String, Set<String>> USES =
       Map.of(
           "model", Set.of(),
@@ -37,6 +38,18 @@ class ArchitectureTest {
           "manager", Set.of("host", "state", "metrics", "template"),
           "api", Set.of("state", "metrics", "host"),
           "worker", Set.of("overlay", "ingress", "host", "metrics", "template"));
+
+  /// These modules combine the others, and Maven refuses a circle among them.
+  private static final Set<String> COMBINING = Set.of("node", "cli", "chaos");
+
+  /// A rule about a package that was moved, or that is not on the class path, would check nothing.
+  @ArchTest
+  static void theRulesSeeEveryModule(JavaClasses classes) {
+    assertThat(classes).hasSizeGreaterThan(2_000);
+    assertThat(classes.stream().map(type -> type.getPackageName().split("\\.", -1)[2]).distinct())
+        .containsExactlyInAnyOrderElementsOf(
+            Stream.concat(USES.keySet().stream(), COMBINING.stream()).toList());
+  }
 
   @ArchTest
   static void modulesDependInOneDirection(JavaClasses classes) {

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 /// @param shortCount injections in a short run
 /// @param lostMax maximum lost calls per injection, over new connections through unaffected nodes
 /// @param https whether the calls are those of [FrontDoor], which count at affected nodes too
-record Row(
+public record Row(
     String name,
     String fault,
     Target target,
@@ -68,7 +68,7 @@ record Row(
   ///
   /// The short run has one fault of each family, and the faults that no cheaper test covers.
   /// CONTRIBUTING.md names the tests that cover the others.
-  static final List<Row> ALL =
+  public static final List<Row> ALL =
       List.of(
           row("kill the leader", "kill", Target.LEADER, 800, 1500, PLAIN, 14, 1),
           row("kill a follower", "kill", Target.FOLLOWER, 500, 1500, PLAIN, 6, 0),

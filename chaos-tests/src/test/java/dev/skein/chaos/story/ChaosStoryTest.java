@@ -13,7 +13,7 @@ import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -124,7 +124,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(3)
-  @ReleaseOnly(cheaper = "ScoreTest and LabTest")
+  @ReleaseOnly(cheaper = {"ScoreTest", "LabTest"})
   void anExerciseIsSolvedByRealCommandsAndJudgedByTheClustersState() throws Exception {
     assertThat(skein("chaos", "exercise", "start", "leader-dies", "--seed", "5").ok().text())
         .contains("The leader dies", "--predict");
@@ -197,7 +197,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = "ScoreTest, OrderBookTest and ClusterHealthTest")
+  @ReleaseOnly(cheaper = {"ScoreTest", "OrderBookTest", "ClusterHealthTest"})
   void whoGivesUpFindsTheClusterWholeAgainButNoPointsAfterALostWrite() throws Exception {
     skein("chaos", "exercise", "start", "leader-dies", "--seed", "6").ok();
     skein("chaos", "exercise", "submit", "--predict", "3").ok();

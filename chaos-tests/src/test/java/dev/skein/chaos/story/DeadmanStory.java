@@ -8,7 +8,7 @@ import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
@@ -72,7 +72,7 @@ public abstract class DeadmanStory extends LabStory {
   }
 
   @Test
-  @ReleaseOnly(cheaper = "DeadmanTest and ReleasedDataStoryTest")
+  @ReleaseOnly(cheaper = {"DeadmanTest", "ReleasedDataStoryTest"})
   void anotherBuildTakesOverAManagersStateAndGivesItBack() throws Exception {
     var manager = lab.followers(SOON).getFirst();
     create("taken-over", 4, "sleep 1000", "{}");

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.testcluster.Await;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -40,7 +40,7 @@ public abstract class FaultStory extends LabStory {
   }
 
   @Test
-  @ReleaseOnly(cheaper = "DelayLineTest, and the short gate delays the leader")
+  @ReleaseOnly(cheaper = "DelayLineTest", gateRows = "the leader is far away")
   void withAFarLeaderTheClusterWorksAndAllIsNearAgainAtTheEnd() throws Exception {
     var leader = lab.leader(SOON);
     awaitNear(leader);
@@ -58,7 +58,7 @@ public abstract class FaultStory extends LabStory {
   }
 
   @Test
-  @ReleaseOnly(cheaper = "StorageWatchTest, and the short gate fails fsync")
+  @ReleaseOnly(cheaper = "StorageWatchTest", gateRows = "the leader can't fsync")
   void aLeaderThatCanNotFsyncEndsAndNothingThatWasAcknowledgedIsLost() throws Exception {
     var leader = lab.leader(SOON);
     var acknowledged = new ArrayList<String>();
@@ -165,7 +165,7 @@ public abstract class FaultStory extends LabStory {
   /// Timers don't wait for an hour, neither while the clock is wrong nor when it is right again.
   @ParameterizedTest
   @CsvSource({"leader, +1h", "leader, -1h", "worker, +1h", "worker, -1h"})
-  @ReleaseOnly(cheaper = "the short gate moves the leader's clock")
+  @ReleaseOnly(gateRows = "the leader's clock is wrong")
   void aClockThatJumpsGivesNobodyUpAndMakesNobodyWait(String who, String by) throws Exception {
     var node = who.equals("leader") ? lab.leader(SOON) : lab.workers().getFirst();
     create("steady", "sleep 1000", "{}");
@@ -204,7 +204,7 @@ public abstract class FaultStory extends LabStory {
   }
 
   @Test
-  @ReleaseOnly(cheaper = "the short gate moves the leader's clock")
+  @ReleaseOnly(gateRows = "the leader's clock is wrong")
   void aClockThatJumpsAgainAndAgainIsRightAtTheEnd() throws Exception {
     var leader = lab.leader(SOON);
     create("jumped", "sleep 1000", "{}");

@@ -7,9 +7,9 @@ import dev.skein.node.directory.DaemonProcess;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.Script;
 import dev.skein.testcluster.TestCluster;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Experiments on a cluster known only by its API, like a real one. Its daemons run on this
 /// machine, but the experiments don't use that.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@ReleaseOnly(cheaper = "DeadmanTest, and the tests of TLS in docker-api")
+@ReleaseOnly(cheaper = {"DeadmanTest", "TlsTest"})
 class HostChaosStoryTest {
 
   private static final String EXPERIMENT =

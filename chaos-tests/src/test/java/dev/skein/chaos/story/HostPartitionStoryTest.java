@@ -8,8 +8,8 @@ import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.Script;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// A node known only by its API is cut off, and recovers although nothing can reach it meanwhile.
 /// Needs root, for the nodes' own networks.
 @NeedsRoot
-@ReleaseOnly(cheaper = "DeadmanTest, and the short gate cuts off a worker")
+@ReleaseOnly(cheaper = "DeadmanTest", gateRows = "cut off a worker")
 class HostPartitionStoryTest {
 
   private static final String EXPERIMENT =

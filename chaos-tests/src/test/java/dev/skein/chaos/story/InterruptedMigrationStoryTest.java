@@ -14,7 +14,7 @@ import dev.skein.chaos.story.HeldMigration.Moment;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +35,13 @@ import org.slf4j.LoggerFactory;
 ///
 /// The variable `SKEIN_CASES` selects cases by a regular expression, such as `switched: target`.
 @NeedsRoot
-@ReleaseOnly(cheaper = "CustodyTest, QemuMigratorTest and SimulatedClusterTest")
+@ReleaseOnly(
+    cheaper = {
+      "MachineStory#aMigrationFailsWhenTheSourcesDaemonIsKilledAndTheGuestRunsOn",
+      "CustodyTest",
+      "QemuMigratorTest",
+      "SimulatedClusterTest"
+    })
 final class InterruptedMigrationStoryTest {
   private static final Logger LOG = LoggerFactory.getLogger(InterruptedMigrationStoryTest.class);
   private static final Duration SOON = Duration.ofMinutes(2);

@@ -6,7 +6,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 /// The exercises with a database, played as their hints say, on five isolated nodes. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @NeedsRoot
-@ReleaseOnly(cheaper = "ScoreTest and LabTest")
+@ReleaseOnly(cheaper = {"ScoreTest", "LabTest"})
 class VolumeExercisesStoryTest {
 
   private static final Duration PATIENCE = Duration.ofMinutes(4);

@@ -18,9 +18,9 @@ import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.client.Endpoint;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,7 +33,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A workload continues while managers die, hang and return, and all checks hold.
-@ReleaseOnly(cheaper = "the short gate, and LinearizabilityTest for forged histories")
+@ReleaseOnly(
+    cheaper = "LinearizabilityTest",
+    gateRows = {"kill the leader", "pause the leader"})
 final class WorkloadStoryTest {
   private static final Duration SOON = Duration.ofMinutes(5);
 

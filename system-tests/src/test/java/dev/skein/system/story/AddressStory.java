@@ -9,7 +9,7 @@ import dev.skein.cli.dev.Isolation;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

@@ -7,9 +7,9 @@ import dev.skein.system.client.Docker;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -156,7 +156,7 @@ final class CopyStoryTest {
 
   @Test
   @Order(6)
-  @ReleaseOnly(cheaper = "ArchiveTest, and the steps before this one")
+  @ReleaseOnly(cheaper = {"ArchiveTest", "CopyStoryTest#aCopyThatFailsLeavesNoVolume"})
   void aGigabyteArrivesAndAStalledCopyLeavesNoVolume() throws Exception {
     var big = Files.createDirectory(here.resolve("big"));
     fill(big.resolve("table"), 1_024);
@@ -188,7 +188,7 @@ final class CopyStoryTest {
 
   @Test
   @Order(7)
-  @ReleaseOnly(cheaper = "VolumeShelfTest and RestorePlanTest")
+  @ReleaseOnly(cheaper = {"VolumeShelfTest", "RestorePlanTest"})
   void oneFileComesBackFromABackupAndTheOthersStay() throws Exception {
     cli.ok(words("service scale -d db=1"));
     Tasks.awaitRunning(manager, "db", 1);

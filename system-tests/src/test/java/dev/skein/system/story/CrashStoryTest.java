@@ -8,9 +8,9 @@ import dev.skein.system.client.Tasks;
 import dev.skein.system.client.Writers;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -169,7 +169,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(3)
-  @ReleaseOnly(cheaper = "the short gate crashes a worker")
+  @ReleaseOnly(gateRows = "crash a worker")
   void aDeadWorkersReplicasRunElsewhereAndNothingRunsTwiceWhenItReturns() throws Exception {
     var w1 = CLUSTER.node("w1");
     var id = w1.id();
@@ -189,7 +189,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = "the short gate cuts off a worker")
+  @ReleaseOnly(gateRows = "cut off a worker")
   void aFrozenWorkersReplicasRunElsewhereAndItStopsItsOwnWhenItThaws() throws Exception {
     var w2 = CLUSTER.node("w2");
     var id = w2.id();
@@ -213,7 +213,7 @@ final class CrashStoryTest {
   /// The frozen leader reads these requests when it resumes, and still considers itself the leader.
   @Test
   @Order(5)
-  @ReleaseOnly(cheaper = "ReadRoundsTest, and the short gate pauses the leader")
+  @ReleaseOnly(cheaper = "ReadRoundsTest", gateRows = "pause the leader")
   void aFrozenLeaderAnswersNothingFromBeforeWhenItThaws() throws Exception {
     var worker = CLUSTER.node("w1").id();
     for (var round = 1; round <= 3; round++) {
@@ -254,7 +254,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(6)
-  @ReleaseOnly(cheaper = "RaftNodeTest.aMemberThatMissedPurgedEntriesCatchesUpBySnapshot")
+  @ReleaseOnly(cheaper = "RaftNodeTest#aMemberThatMissedPurgedEntriesCatchesUpBySnapshot")
   void aFollowerFarBehindCatchesUpByASnapshot() throws Exception {
     var late = CLUSTER.follower();
     late.kill();
@@ -288,7 +288,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(7)
-  @ReleaseOnly(cheaper = "RaftNodeTest, and the short gate demotes and promotes")
+  @ReleaseOnly(cheaper = "RaftNodeTest", gateRows = "demote and promote")
   void managersArePromotedAndDemotedUnderLoad() throws Exception {
     try (var writers = Writers.start(2, managers)) {
       writers.awaitMore(10, SOON);
@@ -310,7 +310,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(8)
-  @ReleaseOnly(cheaper = "MachineShutdownTest and SecretStoryTest")
+  @ReleaseOnly(cheaper = {"MachineShutdownTest", "SecretStoryTest"})
   void theLeadersMachineShutsDownAndNoRequestIsLost() throws Exception {
     var leader = CLUSTER.leader();
     var id = leader.id();
@@ -362,7 +362,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(10)
-  @ReleaseOnly(cheaper = "RaftNodeTest and LostStateTest")
+  @ReleaseOnly(cheaper = {"RaftNodeTest", "LostStateTest"})
   void aLostQuorumIsGivenUpByForceAndTheStateIsKept() throws Exception {
     var said = m1.cli().ok("swarm", "init", "--force-new-cluster");
     assertThat(said).contains("Swarm initialized");

@@ -8,8 +8,8 @@ import dev.skein.system.client.Http;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.util.List;
 import java.util.TreeSet;
@@ -100,7 +100,7 @@ abstract class HealthStory {
 
   @Test
   @Order(3)
-  @ReleaseOnly(cheaper = "VolumeStoryTest.theImagesHealthCheckCountsAlsoAfterTheDaemonWasKilled")
+  @ReleaseOnly(cheaper = "VolumeStoryTest#theImagesHealthCheckCountsAlsoAfterTheDaemonWasKilled")
   void probesGoOnAfterTheDaemonsRestarted() throws Exception {
     var before = Tasks.ids(Tasks.awaitRunning(m1, "web", 2));
     for (var node : CLUSTER.nodes()) {

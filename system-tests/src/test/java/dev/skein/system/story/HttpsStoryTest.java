@@ -19,9 +19,9 @@ import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Outcome;
 import dev.skein.testcluster.Pebble;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -248,7 +248,7 @@ final class HttpsStoryTest {
   /// The gRPC client trusts only the first CA, so its calls succeed only on its first connection.
   @Test
   @Order(6)
-  @ReleaseOnly(cheaper = "AcmeDutyTest and RouteProxyTest")
+  @ReleaseOnly(cheaper = {"AcmeDutyTest", "RouteProxyTest"})
   void renewalsUpdatesAndAnAbsentCaLoseNoRequest() throws Exception {
     var node = CLUSTER.node("m1");
     var answers = new ConcurrentLinkedQueue<String>();

@@ -8,7 +8,7 @@ import dev.skein.system.client.HttpLoad;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -79,7 +79,7 @@ abstract class KeptConnectionStory {
 
   @Test
   @Order(2)
-  @ReleaseOnly(cheaper = "the other steps end replicas in the same way")
+  @ReleaseOnly(cheaper = "KeptConnectionStory#anUpdateThatStartsFirst")
   void anUpdateThatStopsFirst() throws Exception {
     losesNothing(
         () ->
@@ -94,7 +94,7 @@ abstract class KeptConnectionStory {
 
   @Test
   @Order(3)
-  @ReleaseOnly(cheaper = "the other steps end replicas in the same way")
+  @ReleaseOnly(cheaper = "KeptConnectionStory#anUpdateThatStartsFirst")
   void aRollback() throws Exception {
     losesNothing(() -> cli().ok("service", "rollback", "web"));
   }

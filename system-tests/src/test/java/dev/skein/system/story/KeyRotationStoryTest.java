@@ -15,9 +15,9 @@ import dev.skein.system.client.DataFiles;
 import dev.skein.system.client.Docker;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
@@ -42,7 +42,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /// Managers lock their disks, and the unlock key and the root change while the swarm works. The
 /// tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@ReleaseOnly(cheaper = "AutolockTest and CertificateRenewerTest")
+@ReleaseOnly(cheaper = {"AutolockTest", "CertificateRenewerTest"})
 final class KeyRotationStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(3, 0, "--autolock");
 

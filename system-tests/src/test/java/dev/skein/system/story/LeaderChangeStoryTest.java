@@ -9,8 +9,8 @@ import dev.skein.system.client.Http;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Work in progress continues after a change of leader, because all of its progress is in the
 /// replicated state. The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@ReleaseOnly(cheaper = "SimulatedClusterTest changes leaders during all of this")
+@ReleaseOnly(cheaper = "SimulatedClusterTest", gateRows = "kill the leader")
 final class LeaderChangeStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(3, 2);

@@ -14,7 +14,7 @@ import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Ova;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.sandbox.Guest;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
@@ -220,6 +220,34 @@ abstract class MachineStory extends ContainerLabStory {
     assertThat(skein("service ps -q --no-trunc erp")).isEqualTo(Json.text(task, "ID"));
   }
 
+  private static String latestJob(String format) {
+    return skein("volume jobs --format ?", format).lines().findFirst().orElseThrow();
+  }
+
+  /// The low rate holds the job in its first phase. The next step shows that a further migration
+  /// works.
+  @Test
+  @Order(5)
+  void aMigrationFailsWhenTheSourcesDaemonIsKilledAndTheGuestRunsOn() throws Exception {
+    var task = running("erp");
+    var source = qemus(task);
+    skein("task migrate --detach --rate 16k --to m1 erp");
+    Await.soon(
+        "the disks are being copied",
+        () -> assertThat(latestJob("{{.Message}}")).startsWith("copying disks"));
+    assertThat(qemus(task)).hasSize(2);
+
+    lab.node("w1").kill();
+    lab.node("w1").start();
+
+    Await.soon("the job has failed", () -> assertThat(latestJob("{{.Phase}}")).isEqualTo("failed"));
+    Await.soon("only the source's QEMU is left", () -> assertThat(qemus(task)).isEqualTo(source));
+    assertThat(ps("erp", "{{.ID}} {{.Node}}")).isEqualTo(Json.text(task, "ID") + " w1");
+    assertThat(lab.node("m1").data().resolve("volumes/erp")).doesNotExist();
+    awaitSameBootThroughEveryNode();
+    assertDiskIsIntact();
+  }
+
   /// Runs a command that migrates `erp`, while the guest writes to its disk, and counts to the
   /// container and through both nodes' published ports.
   private static void assertMigrates(String command, String from, String to) throws Exception {
@@ -248,22 +276,20 @@ abstract class MachineStory extends ContainerLabStory {
     assertDiskIsIntact();
     assertThat(inside("erp", "head -%s /data/lines".formatted(flushed)))
         .isEqualTo(inside("erp", "seq " + flushed));
-    Await.soon(
-        "the job is done",
-        () -> assertThat(skein("volume jobs --format {{.Phase}}").lines()).containsOnly("done"));
+    Await.soon("the job is done", () -> assertThat(latestJob("{{.Phase}}")).isEqualTo("done"));
     assertThat(lab.node(to).data().resolve("volumes/erp")).exists();
     assertThat(lab.node(from).data().resolve("volumes/erp")).doesNotExist();
   }
 
   @Test
-  @Order(5)
+  @Order(6)
   void aMigrationKeepsTheGuestItsAddressItsConnectionsAndItsDisk() throws Exception {
     assertMigrates("task migrate erp --to m1", "w1", "m1");
   }
 
   @Test
-  @Order(6)
-  @ReleaseOnly(cheaper = "the first migration")
+  @Order(7)
+  @ReleaseOnly(cheaper = "MachineStory#aMigrationKeepsTheGuestItsAddressItsConnectionsAndItsDisk")
   void itMigratesBackAndADrainMigratesItAgain() throws Exception {
     assertMigrates("task migrate erp", "m1", "w1");
     assertMigrates("node update --availability drain w1", "w1", "m1");
@@ -271,7 +297,7 @@ abstract class MachineStory extends ContainerLabStory {
   }
 
   @Test
-  @Order(7)
+  @Order(8)
   void aStopPressesThePowerButtonAndTheNextGuestFindsTheKeptDisk() throws Exception {
     var old = running("erp");
     inside("erp", "echo unflushed >/data/last");
@@ -294,7 +320,7 @@ abstract class MachineStory extends ContainerLabStory {
   }
 
   @Test
-  @Order(8)
+  @Order(9)
   @ReleaseOnly(cheaper = "HttpsStoryTest")
   void aRouteLeadsToTheGuest() throws Exception {
     skein("service update -d --route-add erp.example.com:80,tls=internal erp");
@@ -313,8 +339,8 @@ abstract class MachineStory extends ContainerLabStory {
 
   /// The steps are in `dashboard/src/test/browser/machine.ts`. They migrate the machine.
   @Test
-  @Order(9)
-  @ReleaseOnly(cheaper = "the page's unit tests")
+  @Order(10)
+  @ReleaseOnly(cheaper = {"PageSourceTest", "MachineStory#theConsoleTakesCommands"})
   void aBrowserUsesTheConsoleAndTheScreenAndMigrates() throws Exception {
     var dashboard = Launcher.script().resolveSibling("dashboard");
     // The node does not reach npm's registry.
@@ -330,8 +356,13 @@ abstract class MachineStory extends ContainerLabStory {
   }
 
   @Test
-  @Order(10)
-  @ReleaseOnly(cheaper = "VolumeStoryTest")
+  @Order(11)
+  @ReleaseOnly(
+      cheaper = {
+        "MachineFreezeTest",
+        "ResticBackupsTest#aVolumeComesBackAsItWas",
+        "MachineStory#aStopPressesThePowerButtonAndTheNextGuestFindsTheKeptDisk"
+      })
   void aGuestBootsFromABackupOfItsKeptDisk() throws Exception {
     skein("volume repository add nas ? --password-secret word", directory + "/nas");
     inside("erp", "echo before >/data/last");
@@ -353,8 +384,8 @@ abstract class MachineStory extends ContainerLabStory {
   }
 
   @Test
-  @Order(11)
-  @ReleaseOnly(cheaper = "OvfTest and DiskWarningsTest")
+  @Order(12)
+  @ReleaseOnly(cheaper = {"OvfTest", "DiskWarningsTest"})
   void anImportedOvaBootsOnEmulatedDevices() throws Exception {
     skein("service rm erp");
     var ova = Ova.of(Guest.SMALL.disk(), Ova.Controller.SATA, 128, directory);
@@ -392,8 +423,13 @@ abstract class MachineStory extends ContainerLabStory {
   }
 
   @Test
-  @Order(12)
-  @ReleaseOnly(cheaper = "StackStoryTest and RolloutStory")
+  @Order(13)
+  @ReleaseOnly(
+      cheaper = {
+        "StackStoryTest",
+        "UpdatePlannerTest",
+        "MachineStory#aStopPressesThePowerButtonAndTheNextGuestFindsTheKeptDisk"
+      })
   void aStacksTwoMachinesAreUpdatedOneAfterTheOther() throws Exception {
     var file = Files.writeString(directory.resolve("stack.yml"), STACK.replace("IMAGE", image));
     skein("stack deploy -d -c ? shop", file.toString());
@@ -432,8 +468,8 @@ abstract class MachineStory extends ContainerLabStory {
   }
 
   @Test
-  @Order(14)
-  @ReleaseOnly(cheaper = "DiscardedDisksTest and DiskWarningsTest")
+  @Order(15)
+  @ReleaseOnly(cheaper = {"DiscardedDisksTest", "DiskWarningsTest"})
   void aSystemContainersRootIsAdoptedMovedBackedUpAndRecovered() throws Exception {
     skein(
         "service create -d --name box --system --stop-grace-period 1s ? sleep 3600",
@@ -463,7 +499,7 @@ abstract class MachineStory extends ContainerLabStory {
   }
 
   @Test
-  @Order(13)
+  @Order(14)
   @ReleaseOnly(cheaper = "SystemContainerTest")
   void anImportedLxcContainerBootsItsOwnSystemd() throws Exception {
     importImage(Layers.debian("systemd", "systemd-sysv"), "wiki:1");

@@ -7,9 +7,9 @@ import dev.skein.cli.dev.DevNode;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.testcluster.Await;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -241,7 +241,7 @@ final class MembershipStoryTest {
 
   @Test
   @Order(12)
-  @ReleaseOnly(cheaper = "RaftNodeTest.removingWhatWouldLoseTheQuorumIsRefused")
+  @ReleaseOnly(cheaper = "RaftNodeTest#removingWhatWouldLoseTheQuorumIsRefused")
   void whatWouldLoseTheQuorumIsRefused() throws Exception {
     var follower = CLUSTER.follower();
     follower.kill();

@@ -16,7 +16,7 @@ import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
@@ -26,7 +26,9 @@ import org.junit.jupiter.api.Test;
 
 /// A published service on two nodes with networks of their own. Needs root.
 @NeedsRoot
-@ReleaseOnly(cheaper = "KernelMeshTest, BothMeshesTest, and the short gate")
+@ReleaseOnly(
+    cheaper = {"KernelMeshTest", "BothMeshesTest"},
+    gateRows = "crash a worker")
 class MeshStoryTest {
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final int PORT = 8080;

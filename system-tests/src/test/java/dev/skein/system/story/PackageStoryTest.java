@@ -12,9 +12,9 @@ import dev.skein.testcluster.HttpConnection;
 import dev.skein.testcluster.HttpsHost;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// `swarm upgrade` with small tarballs whose launcher runs this checkout. `dist/test` uses the real
 /// packages.
-@ReleaseOnly(cheaper = "UpgradeRoundTest, InstallerTest and InstallScriptTest")
+@ReleaseOnly(cheaper = {"UpgradeRoundTest", "InstallerTest", "InstallScriptTest"})
 final class PackageStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(0);
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -82,7 +82,7 @@ abstract class ProjectDataStory extends ContainerLabStory {
 
   @Test
   @Order(2)
-  @ReleaseOnly(cheaper = "ProjectDataTest and VolumeCensusTest")
+  @ReleaseOnly(cheaper = {"ProjectDataTest", "VolumeCensusTest"})
   void itOutlivesScalingPruningARestartAndAMove() throws Exception {
     var home = skein("service ps --filter desired-state=running --format {{.Node}} keep_db");
     skein("service scale keep_db=0");

@@ -23,7 +23,7 @@ import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -52,7 +52,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// consecutive steps. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @NeedsRoot
-@ReleaseOnly(cheaper = "RecoveryStoryTest, StackStoryTest and ComposeSequenceStory")
+@ReleaseOnly(cheaper = {"RecoveryStoryTest", "StackStoryTest", "ComposeSequenceStory"})
 final class ProjectStoryTest {
   private static final Duration LONG = Duration.ofMinutes(5);
 

@@ -17,7 +17,7 @@ import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -239,7 +239,7 @@ final class RecoveryStoryTest {
 
   @Test
   @Order(6)
-  @ReleaseOnly(cheaper = "RetentionTest, BackupChoiceTest and RestorePlanTest")
+  @ReleaseOnly(cheaper = {"RetentionTest", "BackupChoiceTest", "RestorePlanTest"})
   void replicasWaitForTheirNodesAndTheirDataUntilTheCommandIsRepeated() throws Exception {
     ok("node update --label-add disk=ssd m1");
     ok(

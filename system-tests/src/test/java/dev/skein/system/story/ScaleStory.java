@@ -9,8 +9,8 @@ import dev.skein.system.client.HttpLoad;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
@@ -105,7 +105,8 @@ abstract class ScaleStory {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = "the second step, and SimulatedClusterTest")
+  @ReleaseOnly(
+      cheaper = {"ScaleStory#aServiceFollowsItsConnectionsUpAndDown", "RecommendationTest"})
   void aServiceFollowsTheCpuThatItUsesUpAndDown() throws Exception {
     cli.ok(words("service autoscale --max 3 --target-cpu 10% --scale-down-delay 3s web"));
     Tasks.awaitRunning(m1, "web", 1);
@@ -120,7 +121,8 @@ abstract class ScaleStory {
 
   @Test
   @Order(5)
-  @ReleaseOnly(cheaper = "the second step, and SimulatedClusterTest")
+  @ReleaseOnly(
+      cheaper = {"ScaleStory#aServiceFollowsItsConnectionsUpAndDown", "RecommendationTest"})
   void aServiceFollowsTheRateOfItsConnectionsUpAndDown() throws Exception {
     cli.ok("service", "autoscale", "--target-rps", "2", "web");
     try (var load = HttpLoad.start(1, CLUSTER.nodes(), WEB)) {
@@ -160,7 +162,7 @@ abstract class ScaleStory {
 
   @Test
   @Order(7)
-  @ReleaseOnly(cheaper = "the planners' tests, and SimulatedClusterTest")
+  @ReleaseOnly(cheaper = {"UsagePlanTest", "EmptyingTest", "SimulatedClusterTest"})
   void consolidationShowsWhichNodesCouldBeEmptiedAndEmptiesThem() throws Exception {
     assertThat(cli.ok("swarm", "consolidate", "--dry-run"))
         .contains("stays: ", "reserves neither CPU nor memory");
@@ -198,7 +200,7 @@ abstract class ScaleStory {
 
   @Test
   @Order(8)
-  @ReleaseOnly(cheaper = "the planners' tests, and SimulatedClusterTest")
+  @ReleaseOnly(cheaper = {"SpreadPlanTest", "RearrangePlannerTest", "SimulatedClusterTest"})
   void aServiceSpreadsByItselfOntoNodesThatReturnOrJoin() throws Exception {
     cli.ok("swarm", "update", "--auto-rebalance");
     var returning = CLUSTER.node("w2");
@@ -233,7 +235,7 @@ abstract class ScaleStory {
 
   @Test
   @Order(9)
-  @ReleaseOnly(cheaper = "the planners' tests, and SimulatedClusterTest")
+  @ReleaseOnly(cheaper = {"RearrangePlannerTest", "SimulatedClusterTest"})
   void ephemeralWorkersAreForgottenOnceTheyAreGone() throws Exception {
     // The other worker was made ephemeral when it joined.
     cli.ok("node", "update", "--ephemeral", "--ephemeral-after", "2s", "w2");

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.testcluster.Launcher;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -122,7 +122,7 @@ abstract class SecondDayStory extends ContainerLabStory {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = "StopStartTest and StackRunsTest")
+  @ReleaseOnly(cheaper = {"StopStartTest", "StackRunsTest"})
   void singleServicesRestartAndAnInterruptedRunIsRemoved() throws Exception {
     assertThat(skein("stack restart -c ? web", file))
         .containsSubsequence("day_web: stopped", "day_web: started");
@@ -142,7 +142,7 @@ abstract class SecondDayStory extends ContainerLabStory {
 
   @Test
   @Order(5)
-  @ReleaseOnly(cheaper = "aRunTakesInputAndReturnsItsExitCode")
+  @ReleaseOnly(cheaper = "SecondDayStory#aRunTakesInputAndReturnsItsExitCode")
   void aRunDeliversLargeOutputHasATerminalAndWorksForProcesses() throws Exception {
     var large = client("stack", "run", "db", "head", "-c", "50000000", "/dev/zero");
     assertThat(large.getInputStream().transferTo(OutputStream.nullOutputStream()))

@@ -1,7 +1,7 @@
 package dev.skein.system.story;
 
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
+import dev.skein.testing.ReleaseOnly;
 import org.junit.jupiter.api.ClassOrderer;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Order;
@@ -21,7 +21,7 @@ final class SharedClusterStoryTest {
 
   @Nested
   @Order(2)
-  @ReleaseOnly(cheaper = "SimulatedClusterTest, KeptConnectionStory and StackStoryTest")
+  @ReleaseOnly(cheaper = {"SimulatedClusterTest", "KeptConnectionStory", "StackStoryTest"})
   final class Rollout extends RolloutStory {}
 
   @Nested

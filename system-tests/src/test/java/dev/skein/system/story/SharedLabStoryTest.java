@@ -7,7 +7,7 @@ import dev.skein.chaos.story.FaultStory;
 import dev.skein.chaos.story.LabStory;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;

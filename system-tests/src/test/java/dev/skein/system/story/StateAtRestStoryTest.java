@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.system.client.DataFiles;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -115,7 +115,7 @@ final class StateAtRestStoryTest {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = "DamagedNodeTest and StorageTest")
+  @ReleaseOnly(cheaper = {"DamagedNodeTest", "StorageTest"})
   void damagedOrForeignStateIsNeverServed() throws Exception {
     var services = services();
     var foreign = CLUSTER.addStranger("foreign");

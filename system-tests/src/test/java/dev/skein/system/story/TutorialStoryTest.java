@@ -7,7 +7,7 @@ import dev.skein.system.docs.Transcript;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.time.Duration;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /// A reader follows docs/tutorial.md, and sees what the page shows. Needs root.
 @NeedsRoot
-@ReleaseOnly(cheaper = "RecoveryStoryTest, VolumeStoryTest and BackupStoryTest")
+@ReleaseOnly(cheaper = {"RecoveryStoryTest", "VolumeStoryTest", "BackupStoryTest"})
 class TutorialStoryTest {
 
   /// The only commands that are not run. `dist/test` installs and purges the package.

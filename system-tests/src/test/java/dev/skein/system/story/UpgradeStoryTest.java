@@ -13,6 +13,7 @@ import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +32,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @EnabledIfEnvironmentVariable(
     named = "SKEIN_EARLIER",
     matches = ".+",
-    disabledReason = "runs in ./verify --release")
+    disabledReason = "runs in system-tests/upgrade")
+@ReleaseOnly(cheaper = {"FeaturePlannerTest", "ReleasedDataStoryTest"})
 final class UpgradeStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(4);
 

@@ -3,14 +3,14 @@ package dev.skein.system.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.testcluster.Await;
-import dev.skein.testcluster.ReleaseOnly;
 import dev.skein.testcluster.TestCluster;
+import dev.skein.testing.ReleaseOnly;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// Clusters founded while their clocks are wrong. Needs libfaketime.
-@ReleaseOnly(cheaper = "CertificateRenewerTest, and the short gate moves a clock")
+@ReleaseOnly(cheaper = "CertificateRenewerTest", gateRows = "the leader's clock is wrong")
 final class WrongClockStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(0);

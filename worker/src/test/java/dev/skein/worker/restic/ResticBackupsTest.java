@@ -16,13 +16,12 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeSnapshot;
+import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.sandbox.Server;
 import java.io.IOException;
-import java.lang.annotation.Retention;
-import java.lang.annotation.RetentionPolicy;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.channels.FileChannel;
@@ -44,20 +43,14 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// With the real restic, sshd and containerd. Each run of restic takes most of a second to derive
-/// its key, so only the first test is not left to a release.
+/// its key, so most variants are left to a release.
 @Tag("root")
 class ResticBackupsTest {
-  @Retention(RetentionPolicy.RUNTIME)
-  @Test
-  @EnabledIfSystemProperty(named = "skein.release", matches = "true")
-  private @interface ReleaseTest {}
-
   /// Never has a higher number in `b` than in `a`, nor one that is lower by more than 1.
   private static final String WRITER =
       "i=0; while :; do i=$((i+1)); echo $i >/a/n.new; mv /a/n.new /a/n; echo $i >/b/n.new; mv"
@@ -139,7 +132,7 @@ class ResticBackupsTest {
     assertThat(copy.resolveSibling("volume")).hasContent("tags");
   }
 
-  @ReleaseTest
+  @Test
   void frozenVolumesAreOfOneMoment() throws Exception {
     writer("frozen", "frozen");
     var order = lab.order(BACKUP_CONSISTENCY_FREEZE, "frozen-a", "frozen-b");
@@ -163,7 +156,8 @@ class ResticBackupsTest {
         .contains("6 snapshots");
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = {"LargeFilesTest", "ResticBackupsTest#aVolumeComesBackAsItWas"})
   void stoppedVolumesAreCopiedWithoutTheRepositoryAndOnlyWhereTheyChanged() throws Exception {
     var data = lab.data("staged");
     lab.run(
@@ -194,7 +188,8 @@ class ResticBackupsTest {
     assertThat(lab.run(lab.restore(made), DESCRIBE)).isEqualTo(before);
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = "ResticBackupsTest#aVolumeComesBackAsItWas")
   void aCheckFindsDamagedData() throws Exception {
     lab.run(lab.data("checked"), "head -c 1M /dev/urandom >file");
     lab.backUp(lab.stopped("checked"));
@@ -241,7 +236,8 @@ class ResticBackupsTest {
     containers.runtime().remove("adopted");
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = "ResticBackupsTest#frozenVolumesAreOfOneMoment")
   void aTaskThatStartsAfterTheDraftIsFrozenToo() throws Exception {
     lab.data("late-a");
     var passes = new AtomicInteger();
@@ -257,7 +253,8 @@ class ResticBackupsTest {
     assertThat(number(lab.restore(report.getSnapshots(0)))).isPositive();
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = {"LargeFilesTest", "ResticBackupsTest#aVolumeComesBackAsItWas"})
   void writesThroughAMappingDuringTheFirstPassAreNotLost() throws Exception {
     var file = lab.data("mapped").resolve("[d] $b*");
     var order = lab.order(BACKUP_CONSISTENCY_STOP, "mapped");
@@ -308,7 +305,7 @@ class ResticBackupsTest {
         InstantSource.system());
   }
 
-  @ReleaseTest
+  @Test
   void theRetentionFollowsAMoveAndSparesOtherSeriesAndBackupsByHand() throws Exception {
     Files.writeString(lab.data("kept").resolve("file"), "one");
     var otherReplica = lab.stopped("kept");
@@ -331,7 +328,9 @@ class ResticBackupsTest {
     assertThat(lab.list("kept", "unknown")).isEqualTo(made.subList(0, 4));
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(
+      cheaper = "ResticBackupsTest#theRetentionFollowsAMoveAndSparesOtherSeriesAndBackupsByHand")
   void aPartialBackupIsNotListedEvenIfALockKeepsItThere() throws Exception {
     var data = lab.data("deep");
     var good = lab.backUp(lab.stopped("deep")).getSnapshotsList();
@@ -354,7 +353,8 @@ class ResticBackupsTest {
     assertThat(lab.run(directory, "restic snapshots")).contains("1 snapshots");
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = "ResticBackupsTest#aVolumeComesBackAsItWas")
   void holesNeedNoRoomIfResticCanMakeThem() throws Exception {
     lab.run(lab.data("sparse"), "echo start >file; truncate -s 100M file");
     lab.run(lab.data("dense"), "head -c 20M /dev/urandom >file");
@@ -382,7 +382,8 @@ class ResticBackupsTest {
     }
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = "ResticBackupsTest#onlyTheKnownRepositoryIsUsed")
   void aSilentRepositoryIsNamedWhileTheBackupWaitsAndWhenItFails() throws Exception {
     lab.data("silent");
     var activities = new ArrayList<String>();
@@ -399,7 +400,7 @@ class ResticBackupsTest {
     }
   }
 
-  @ReleaseTest
+  @Test
   void onlyTheKnownRepositoryIsUsed() throws Exception {
     lab.data("known");
     assertThatThrownBy(lab::list)
@@ -418,7 +419,8 @@ class ResticBackupsTest {
         .contains("password is wrong");
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = "ResticBackupsTest#onlyTheKnownRepositoryIsUsed")
   void anSftpServerNeedsTheRightKeys() throws Exception {
     lab.run(
         directory,
@@ -468,7 +470,9 @@ class ResticBackupsTest {
     assertThatThrownBy(lab::list).hasMessageContaining("can't be reached");
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(
+      cheaper = "ResticBackupsTest#theRetentionFollowsAMoveAndSparesOtherSeriesAndBackupsByHand")
   void theRetentionKeepsTheNewBackupEvenIfAnOlderOneHasALaterTime() throws Exception {
     lab.data("skewed");
     var ahead = InstantSource.offset(InstantSource.system(), Duration.ofHours(1));
@@ -487,7 +491,8 @@ class ResticBackupsTest {
     assertThat(lab.list()).contains(made);
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = "ResticBackupsTest#aVolumeComesBackAsItWas")
   void aDirectoryThatIsSwappedForALinkLeadsResticNowhere() throws Exception {
     var data = lab.data("swapped");
     var outside = Files.createDirectory(directory.resolve("outside"));
@@ -511,7 +516,8 @@ class ResticBackupsTest {
         .doesNotContain(Sha256.hex("outside".getBytes(StandardCharsets.UTF_8)));
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = "ResticBackupsTest#aVolumeComesBackAsItWas")
   void onlyTheGivenPathsAreRestored() throws Exception {
     lab.run(
         lab.data("some"),
@@ -525,7 +531,8 @@ class ResticBackupsTest {
     assertThatThrownBy(() -> lab.restore(snapshot, "a/*")).hasMessageContaining("has no a/*");
   }
 
-  @ReleaseTest
+  @Test
+  @ReleaseOnly(cheaper = "ResticBackupsTest#frozenVolumesAreOfOneMoment")
   void aFreezeNeedsNoRepository() throws Exception {
     writer("alone", "alone");
     var moves = new ArrayList<Boolean>();

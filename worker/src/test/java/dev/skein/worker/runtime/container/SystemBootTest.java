@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.Limits;
 import dev.skein.host.net.Namespace;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
@@ -19,11 +20,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /// Boots Debian as a system container.
 @Tag("root")
-@EnabledIfSystemProperty(named = "skein.release", matches = "true")
+@ReleaseOnly(cheaper = "SystemContainerTest")
 class SystemBootTest {
   private static final String ID = "system";
 

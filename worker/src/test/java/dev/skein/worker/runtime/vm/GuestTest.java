@@ -13,6 +13,7 @@ import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.GuestCard;
+import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.UserCommand;
@@ -35,11 +36,15 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /// The seed, the guest agent and the consoles, with real guests.
 @Tag("root")
-@EnabledIfSystemProperty(named = "skein.release", matches = "true")
+@ReleaseOnly(
+    cheaper = {
+      "GuestAccessTest",
+      "MachineStory#itIsATaskLikeAnyOther",
+      "MachineStory#theConsoleTakesCommands"
+    })
 class GuestTest {
   private static final String AWKWARD = "é \"a\" 'b' $HOME `id` \\\nend";
   private static final Duration LIMIT = Duration.ofMinutes(2);

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.AssignedTask;
+import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
@@ -26,7 +27,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -288,7 +288,11 @@ class VmRuntimeTest {
         "firmware: FIRMWARE_UEFI disk_bus: DISK_BUS_SATA cpus: 2",
         "disk_bus: DISK_BUS_SCSI"
       })
-  @EnabledIfSystemProperty(named = "skein.release", matches = "true")
+  @ReleaseOnly(
+      cheaper = {
+        "HardwareTest",
+        "MachineStory#aStopPressesThePowerButtonAndTheNextGuestFindsTheKeptDisk"
+      })
   void linuxPowersOffAtTheButtonOfTheNextDaemon(String hardware) throws Exception {
     var files = Files.createTempDirectory(lab.containers.directory, "linux");
     Files.copy(Guest.SMALL.disk(), Files.createDirectory(files.resolve("disk")).resolve("disk"));

@@ -33,6 +33,7 @@
     <errorprone.plugin>-Xplugin:ErrorProne -Xep:MissingCasesInEnumSwitch:ERROR -Xep:UnusedVariable:ERROR</errorprone.plugin>
     <format.goal>check</format.goal>
     <format.java>${java.home}/bin/java</format.java>
+    <format.phase>validate</format.phase>
     <maven.compiler.release>25</maven.compiler.release>
 
     <!-- Runtime libraries. -->
@@ -421,6 +422,10 @@
           <configuration>
             <!-- Tests make system calls, as the program does. They end before C2 would pay for itself. -->
             <argLine>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+            <systemPropertyVariables>
+              <!-- The rules need only the names of libraries and generated classes, and reading those classes is slow. -->
+              <archunit.resolveMissingDependenciesFromClassPath>false</archunit.resolveMissingDependenciesFromClassPath>
+            </systemPropertyVariables>
             <forkCount>2</forkCount>
             <runOrder>alphabetical</runOrder>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
@@ -626,7 +631,7 @@
                 <goals>
                   <goal>copy</goal>
                 </goals>
-                <phase>validate</phase>
+                <phase>${format.phase}</phase>
                 <configuration>
                   <artifact>com.google.googlejavaformat:google-java-format:${google-java-format.version}:jar:all-deps</artifact>
                   <outputDirectory>${project.build.directory}/format</outputDirectory>
@@ -639,14 +644,14 @@
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>exec-maven-plugin</artifactId>
             <version>${exec-maven-plugin.version}</version>
-            <inherited>false</inherited>
             <executions>
               <execution>
                 <id>format</id>
                 <goals>
                   <goal>exec</goal>
                 </goals>
-                <phase>validate</phase>
+                <phase>${format.phase}</phase>
+                <inherited>false</inherited>
                 <configuration>
                   <executable>${format.java}</executable>
                   <arguments>
@@ -675,6 +680,53 @@
       <properties>
         <format.goal>apply</format.goal>
       </properties>
+    </profile>
+    <profile>
+      <!-- ./verify builds in one Maven and tests in another. Files in this directory tell which modules are built. -->
+      <id>pipeline</id>
+      <activation>
+        <property>
+          <name>skein.built</name>
+        </property>
+      </activation>
+      <properties>
+        <!-- ./verify checks the format while the first modules are compiled. -->
+        <format.phase>none</format.phase>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <version>${exec-maven-plugin.version}</version>
+            <executions>
+              <execution>
+                <id>mark-built</id>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <phase>verify</phase>
+                <configuration>
+                  <executable>touch</executable>
+                  <arguments>
+                    <argument>${skein.built}/${project.artifactId}</argument>
+                  </arguments>
+                </configuration>
+              </execution>
+              <execution>
+                <id>await-built</id>
+                <configuration>
+                  <executable>${maven.multiModuleProjectDirectory}/tools/await-module</executable>
+                  <arguments>
+                    <argument>${skein.built}</argument>
+                    <argument>${project.artifactId}</argument>
+                  </arguments>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
   </profiles>
 </project>

@@ -2,11 +2,11 @@
 # Runs Maven in the top directory of a checkout. The caller has set java, as find-jdk.sh does.
 
 # maven ARGUMENT...: on JDK 25, Maven compiles within its own JVM instead of starting one for each module.
-# A build ends before C2 has paid for itself.
+# A build ends before C2 has paid for itself. Error Prone would fill the small code cache that C1 alone gets.
 maven() {
   JAVA_HOME=$(dirname "$(dirname "$(readlink -f "${java:?}")")") \
-    MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseParallelGC -Xms768m --enable-native-access=ALL-UNNAMED
-      --sun-misc-unsafe-memory-access=allow ${MAVEN_OPTS:-}" mvn --threads 2 "$@"
+    MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=512m -XX:+UseParallelGC -Xms768m
+      --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${MAVEN_OPTS:-}" mvn --threads 2 "$@"
 }
 
 # unchecked_maven ARGUMENT...: compiles the program without its tests, linters and format check.

@@ -87,6 +87,9 @@ class ChaosStoryTest {
 
   @Test
   @Order(1)
+  @ReleaseOnly(
+      cheaper = {"ExperimentReaderTest", "InjectorTest", "ReportPageTest"},
+      gateRows = "kill the leader")
   void anExperimentIsCheckedPlannedRunJudgedAndReported() throws Exception {
     assertThat(skein("chaos", "lint", file.toString()).ok().text()).contains("good");
     assertThat(skein("chaos", "run", "--dry-run", file.toString()).ok().text())

@@ -17,6 +17,7 @@ import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Function;
 import java.util.stream.LongStream;
@@ -29,8 +30,20 @@ class SimulatedClusterTest {
   /// `./system-tests/simulate` runs more.
   private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 290);
 
+  /// `./verify` leaves out most seeds below 100, because the later seeds have their features too.
+  private static final int FIRST_SEED = Integer.getInteger("skein.simulation.first", 0);
+
   /// Every known bug must show in one of the seeds up to this one.
   private static final int SEEDS_PER_MUTATION_MAX = 60;
+
+  /// The seeds at which the search for a rare bug begins. An outdated entry only costs time.
+  private static final Map<Mutation, Integer> LIKELY_SEEDS =
+      Map.of(
+          Mutation.A_ROLLBACK_REPLACES_WHAT_STILL_RUNS, 45,
+          Mutation.AN_UPDATE_KNOWS_NO_BUDGET, 6,
+          Mutation.A_DRAIN_KNOWS_NO_BUDGET, 12,
+          Mutation.A_RUN_BEGINS_THOUGH_THE_LAST_ONE_GOES_ON, 9,
+          Mutation.A_MOVE_THAT_FAILS_IS_NEVER_GIVEN_UP, 11);
 
   private static final List<String> MIGRATION_CASES =
       List.of(
@@ -56,9 +69,9 @@ class SimulatedClusterTest {
   @Test
   void allInvariantsHoldWhateverHappensAndEveryClusterComesToRest() throws Exception {
     var reached = new ConcurrentSkipListSet<String>();
-    var failures = Simulate.failures(0, SEEDS, reached::add);
+    var failures = Simulate.failures(FIRST_SEED, SEEDS, reached::add);
     assertThat(failures.stream().map(Simulate.Failure::text)).isEmpty();
-    if (SEEDS >= SimulatedMachines.SEEDS_END) {
+    if (FIRST_SEED + SEEDS >= SimulatedMachines.SEEDS_END) {
       assertThat(reached).containsAll(MIGRATION_CASES);
     }
   }
@@ -81,7 +94,7 @@ class SimulatedClusterTest {
   @EnumSource
   void aKnownBugIsNoticed(Mutation mutation) {
     assertThat(firstNoticed(mutation))
-        .as("the first seed that shows " + mutation)
+        .as("a seed that shows " + mutation)
         .isBetween(0, SEEDS_PER_MUTATION_MAX);
   }
 
@@ -158,7 +171,8 @@ class SimulatedClusterTest {
   }
 
   private static int firstNoticed(Mutation mutation) {
-    for (var seed = 0; seed <= SEEDS_PER_MUTATION_MAX; seed++) {
+    for (var tried = 0; tried <= SEEDS_PER_MUTATION_MAX; tried++) {
+      var seed = (LIKELY_SEEDS.getOrDefault(mutation, 0) + tried) % (SEEDS_PER_MUTATION_MAX + 1);
       try {
         new SimulatedCluster(seed, mutation::planners).run();
       } catch (Violation noticed) {

@@ -23,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -56,21 +57,32 @@ final class CrashStoryTest {
   private final TestNode m1 = CLUSTER.node("m1");
   private final List<TestNode> managers = List.of(m1, CLUSTER.node("m2"), CLUSTER.node("m3"));
 
+  @BeforeAll
+  static void createTheService() {
+    CLUSTER
+        .node("m1")
+        .cli()
+        .ok(
+            words(
+                """
+                service create --name ? --replicas 10 --restart-delay 0s --stop-grace-period 1s
+                  --process -- sleep 100000
+                """,
+                SERVICE));
+  }
+
   private static void scale(TestNode manager, int replicas) {
     manager.cli().ok("service", "scale", "--detach", SERVICE + "=" + replicas);
   }
 
   @Test
   @Order(1)
+  @ReleaseOnly(
+      cheaper = "LogsTest#aFollowerContinuesWhereItWasEvenWithoutALine",
+      gateRows = "kill the leader")
   void theLeaderIsKilledDuringAScaleWhileWritesAreInFlight() throws Exception {
-    m1.cli()
-        .ok(
-            words(
-                """
-                service create --name ? --replicas 2 --restart-delay 0s --stop-grace-period 1s
-                  --process -- sleep 100000
-                """,
-                SERVICE));
+    scale(m1, 2);
+    Tasks.awaitRunning(m1, SERVICE, 2);
     var leader = CLUSTER.leader();
     var others = managers.stream().filter(manager -> manager != leader).toList();
     var follower = others.getFirst().cli();

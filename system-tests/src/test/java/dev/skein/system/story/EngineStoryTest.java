@@ -10,6 +10,7 @@ import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -200,6 +201,7 @@ final class EngineStoryTest {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "EngineStoryTest#aCommandTakesItsOptionsAndEndsWithItsClient")
   void fiftyCommandsStartAtOnceInOneContainer() throws Exception {
     assertThat(sh("seq 50 | xargs -n 1 -P 50 docker exec " + WEB + " echo | sort -u | wc -l"))
         .isEqualTo("50");

@@ -345,6 +345,7 @@ final class HttpsStoryTest {
 
   @Test
   @Order(9)
+  @ReleaseOnly(cheaper = "ProxyProcessTest#aProxyWithoutRootServesWhileThereIsARoute")
   void theProxiesEndWithTheLastRoute() throws Exception {
     for (var name : List.of("m2", "m3")) {
       assertThat(proxies(CLUSTER.node(name))).hasSize(1);

@@ -101,6 +101,11 @@ abstract class KeptConnectionStory {
 
   @Test
   @Order(4)
+  @ReleaseOnly(
+      cheaper = {
+        "KeptConnectionStory#anUpdateThatStartsFirst",
+        "ServiceStoryTest#aServiceIsScaledUpAndDown"
+      })
   void aScaleDownAndTheRemovalOfAnotherService() throws Exception {
     create("other", OTHER);
     losesNothing(

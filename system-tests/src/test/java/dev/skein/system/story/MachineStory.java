@@ -205,6 +205,11 @@ abstract class MachineStory extends ContainerLabStory {
 
   @Test
   @Order(4)
+  @ReleaseOnly(
+      cheaper = {
+        "MachineStory#aMigrationFailsWhenTheSourcesDaemonIsKilledAndTheGuestRunsOn",
+        "VmRuntimeTest#aConfinedMachineIsAdoptedWithItsImageAndVolumeAndStopped"
+      })
   void theGuestOutlivesItsDaemonAndIsAdopted() throws Exception {
     var task = running("erp");
     var qemu = qemus(task);

@@ -10,6 +10,7 @@ import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.net.Namespace;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -190,6 +191,7 @@ abstract class OverlayStory extends ContainerLabStory {
 
   @Test
   @Order(5)
+  @ReleaseOnly(cheaper = {"JoinedTasksTest", "StackNetworkingTest"})
   void aSidecarFollowsAnOwnerThatChecksItsOwnNameAndAsksAFixedAddress() throws Exception {
     var project = PROJECT.replace("IMAGE", lab.sandbox().orElseThrow().image());
     var file = Files.writeString(directory.resolve("compose.yaml"), project);

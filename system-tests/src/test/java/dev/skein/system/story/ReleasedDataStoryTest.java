@@ -11,6 +11,7 @@ import dev.skein.system.released.Release;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -127,6 +128,7 @@ final class ReleasedDataStoryTest {
 
   @ParameterizedTest
   @MethodSource("dev.skein.system.released.Release#withBackup")
+  @ReleaseOnly(cheaper = {"ReleasedDataTest", "BackupStoryTest"})
   void aNewManagerGoesOnFromABackup(Release release) throws Exception {
     var manager = node(release + "-restored", "m1");
     var passphrase =

@@ -139,6 +139,12 @@ abstract class ScaleStory {
 
   @Test
   @Order(6)
+  @ReleaseOnly(
+      cheaper = {
+        "RearrangePlannerTest",
+        "SpreadPlanTest",
+        "KeptConnectionStory#anUpdateThatStartsFirst"
+      })
   void aRebalanceOfAHealthyServiceLosesNoRequest() throws Exception {
     cli.ok("node", "update", "--availability", "drain", "w2");
     cli.ok("service", "scale", "web=4");

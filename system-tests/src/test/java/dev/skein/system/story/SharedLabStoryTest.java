@@ -20,6 +20,14 @@ import org.junit.jupiter.api.io.TempDir;
 /// The stories that share a lab of three managers and a worker. Each story also runs alone.
 @NeedsRoot
 @TestClassOrder(ClassOrderer.OrderAnnotation.class)
+@ReleaseOnly(
+    cheaper = {
+      "StorageTest",
+      "ChecksTest",
+      "RedactionTest",
+      "OverlayStory#theDoctorTestsEveryNodeAndLeavesNothing"
+    },
+    gateRows = "the leader can't fsync")
 final class SharedLabStoryTest {
 
   @BeforeAll

@@ -10,6 +10,7 @@ import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.sandbox.Postgres;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -326,6 +327,11 @@ final class VolumeStoryTest {
 
   @Test
   @Order(10)
+  @ReleaseOnly(
+      cheaper = {
+        "EmptyingTest",
+        "VolumeStoryTest#postgresMovesUnderWritesAndKeepsEveryAcknowledgedRow"
+      })
   void aDrainTakesPostgresAlong() throws Exception {
     try (var writer = PostgresWriter.start(sockets())) {
       writer.awaitMore();

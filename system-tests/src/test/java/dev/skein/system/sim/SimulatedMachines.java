@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 
 /// A user who migrates virtual machines, and the record of their guests.
 final class SimulatedMachines {
-  private static final int SEEDS_START = 120;
+  static final int SEEDS_START = 120;
   static final int SEEDS_END = 170;
 
   static final VmStatus STATUS =

@@ -13,7 +13,6 @@ import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Script;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
-import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.sandbox.PrivateRegistry;
 import java.io.IOException;
@@ -278,7 +277,6 @@ class ImageStoryTest {
   /// Only the shipped jars show this: their build removes a provider that other tests have.
   @Test
   @Order(9)
-  @ReleaseOnly(cheaper = {"KeyFilesTest", "TlsTest"})
   void keysInTheirTraditionalFormsServeTheApiTheClientAndRegistries() throws Exception {
     var node = CLUSTER.node("w1");
     var keys = Files.createDirectory(home.resolve("keys"));

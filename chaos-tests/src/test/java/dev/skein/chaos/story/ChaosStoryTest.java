@@ -13,7 +13,7 @@ import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,6 +87,9 @@ class ChaosStoryTest {
 
   @Test
   @Order(1)
+  @ReleaseOnly(
+      cheaper = {"ExperimentReaderTest", "InjectorTest", "ReportPageTest"},
+      gateRows = "kill the leader")
   void anExperimentIsCheckedPlannedRunJudgedAndReported() throws Exception {
     assertThat(skein("chaos", "lint", file.toString()).ok().text()).contains("good");
     assertThat(skein("chaos", "run", "--dry-run", file.toString()).ok().text())
@@ -124,7 +127,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(3)
-  @ReleaseOnly(cheaper = "ScoreTest and LabTest")
+  @ReleaseOnly(cheaper = {"ScoreTest", "LabTest"})
   void anExerciseIsSolvedByRealCommandsAndJudgedByTheClustersState() throws Exception {
     assertThat(skein("chaos", "exercise", "start", "leader-dies", "--seed", "5").ok().text())
         .contains("The leader dies", "--predict");
@@ -197,7 +200,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = "ScoreTest, OrderBookTest and ClusterHealthTest")
+  @ReleaseOnly(cheaper = {"ScoreTest", "OrderBookTest", "ClusterHealthTest"})
   void whoGivesUpFindsTheClusterWholeAgainButNoPointsAfterALostWrite() throws Exception {
     skein("chaos", "exercise", "start", "leader-dies", "--seed", "6").ok();
     skein("chaos", "exercise", "submit", "--predict", "3").ok();

@@ -7,7 +7,7 @@ import dev.skein.chaos.story.FaultStory;
 import dev.skein.chaos.story.LabStory;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
-import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testing.ReleaseOnly;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -20,6 +20,14 @@ import org.junit.jupiter.api.io.TempDir;
 /// The stories that share a lab of three managers and a worker. Each story also runs alone.
 @NeedsRoot
 @TestClassOrder(ClassOrderer.OrderAnnotation.class)
+@ReleaseOnly(
+    cheaper = {
+      "StorageTest",
+      "ChecksTest",
+      "RedactionTest",
+      "OverlayStory#theDoctorTestsEveryNodeAndLeavesNothing"
+    },
+    gateRows = "the leader can't fsync")
 final class SharedLabStoryTest {
 
   @BeforeAll

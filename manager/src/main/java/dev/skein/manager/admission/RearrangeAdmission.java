@@ -3,6 +3,7 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.plan.rearrange.Movable;
 import dev.skein.manager.plan.rearrange.Rearrangements;
 import dev.skein.manager.plan.rearrange.SpreadPlan;
@@ -148,15 +149,15 @@ public final class RearrangeAdmission {
           "unknown purpose %d of moving replicas: use rebalance or consolidate",
           request.getPurposeValue());
     }
-    if (request.getServiceRef().isEmpty()) {
-      return Rearrangements.proposal(state, purpose, null, request.getMoveVolumes());
+    var ref = request.getServiceRef();
+    if (purpose != RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE) {
+      var service = ref.isEmpty() ? null : Lookup.service(state, ref);
+      return Rearrangements.rebalance(state, service, request.getMoveVolumes());
     }
-    if (purpose == RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE) {
-      throw invalid(
-          "nodes are emptied of all services: name none, not %s", request.getServiceRef());
+    if (!ref.isEmpty()) {
+      throw invalid("nodes are emptied of all services: name none, not %s", ref);
     }
-    return Rearrangements.proposal(
-        state, purpose, Lookup.service(state, request.getServiceRef()), request.getMoveVolumes());
+    return ReservationPacking.plan(state, request.getMoveVolumes());
   }
 
   /// The moves of rearrangement `id`; none if a newer one has replaced it.

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.skein.manager.plan.World;
+import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.Change;
@@ -256,7 +257,6 @@ class ScaleAdmissionTest {
   }
 
   private dev.skein.proto.v1.RearrangeResponse proposal() {
-    return dev.skein.manager.plan.rearrange.Rearrangements.proposal(
-        world.state(), RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE, null, false);
+    return ReservationPacking.plan(world.state(), false);
   }
 }

@@ -6,7 +6,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.claim.ClaimPlanner;
-import dev.skein.manager.plan.rearrange.Rearrangements;
+import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.explain.Convergence;
@@ -22,7 +22,6 @@ import dev.skein.proto.v1.NodeRefusal;
 import dev.skein.proto.v1.NodeRemark;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
-import dev.skein.proto.v1.RearrangementPurpose;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.ServiceSpec;
@@ -422,9 +421,7 @@ class VolumeHomesTest {
   @Test
   void aConsolidationNamesTheVolumeAsTheReasonWhyItsNodeStays() {
     assertThat(node(1)).isEqualTo("z");
-    var proposal =
-        Rearrangements.proposal(
-            world.state(), RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE, null, false);
+    var proposal = ReservationPacking.plan(world.state(), false);
     assertThat(proposal.getMovesList()).isEmpty();
     assertThat(proposal.getRemarksList())
         .extracting(NodeRemark::getText)

@@ -42,4 +42,9 @@ final class Item {
     this.load = load;
     this.home = home;
   }
+
+  /// Returns the first task, which is the only one unless replicas share volumes.
+  Task task() {
+    return tasks.getFirst();
+  }
 }

@@ -42,7 +42,7 @@ record Leftovers(ClusterState state, Demand demand, Set<Site> off) {
           "no node that stays has image %s: switch off one node at a time, and only while another has a copy"
               .formatted(Packing.some(images)));
     }
-    var own = Load.of(demand.steps(), demand.ownLoads().get(site.node.getId()), 1, 0, 0).peak();
+    var own = Load.of(demand.steps(), demand.ownLoads().get(site.id()), 1, 0, 0).peak();
     if (own.getCpus() > OWN_CPUS || own.getMemoryBytes() > OWN_BYTES) {
       notes.add(
           String.format(

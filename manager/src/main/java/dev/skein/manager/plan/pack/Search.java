@@ -50,13 +50,25 @@ final class Search {
 
   /// Empties as many of the nodes as it can, preferring the first.
   void empty(List<Site> candidates) {
+    if (!packing.keepsSpareRoom()) {
+      emptyEach(candidates);
+      return;
+    }
     emptyHalves(candidates);
     // A reason must hold for the final plan, so the last pass is one that changes nothing.
     for (var count = 0; count < emptied.size(); ) {
       count = emptied.size();
-      candidates.stream()
-          .filter(site -> !emptied.contains(site))
-          .forEach(site -> emptyHalves(List.of(site)));
+      emptyEach(candidates);
+    }
+  }
+
+  private void emptyEach(List<Site> candidates) {
+    for (var site : candidates) {
+      if (site.keeper != null) {
+        reasons.put(site, site.keeper);
+      } else if (!emptied.contains(site)) {
+        emptyHalves(List.of(site));
+      }
     }
   }
 
@@ -93,7 +105,6 @@ final class Search {
         return packing.misfit(item, true);
       }
     }
-    var loss = packing.unbearableLoss(false);
-    return loss == null ? null : "it is needed as spare room: without it, " + loss;
+    return packing.confirm(items);
   }
 }

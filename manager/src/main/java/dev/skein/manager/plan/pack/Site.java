@@ -58,6 +58,17 @@ final class Site {
     this.load = own;
   }
 
+  String id() {
+    return node.getId();
+  }
+
+  /// Adds an item that runs here before any move.
+  void settle(Item item) {
+    item.site = this;
+    items.add(item);
+    load.add(item.load, 1);
+  }
+
   boolean isReady() {
     return NodeStates.isReady(node);
   }

@@ -1,6 +1,5 @@
 package dev.skein.manager.plan.pack;
 
-import dev.skein.manager.plan.rearrange.ReplicaCounts;
 import dev.skein.manager.plan.schedule.SpreadLabels;
 import java.util.HashMap;
 import java.util.List;
@@ -19,7 +18,7 @@ final class Spread {
   }
 
   void count(Site site, int sign) {
-    nodes.add(site.node.getId(), sign);
+    nodes.add(site.id(), sign);
     var values = SpreadLabels.values(site.node, labels);
     for (var depth = 1; depth <= values.size(); depth++) {
       zones.merge(values.subList(0, depth), sign, Integer::sum);
@@ -28,7 +27,7 @@ final class Spread {
 
   /// Why so many replicas may not go from one node to the other; null if they may.
   @Nullable String objection(Site from, Site to, int replicas) {
-    if (nodes.leavesOneNode(from.node.getId(), to.node.getId(), replicas)) {
+    if (nodes.leavesOneNode(from.id(), to.id(), replicas)) {
       return "its service would run on one node only";
     }
     var left = SpreadLabels.values(from.node, labels);

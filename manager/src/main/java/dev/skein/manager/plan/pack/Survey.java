@@ -80,7 +80,7 @@ final class Survey {
         target.keep(VolumeJobs.describe(state, job) + " has not ended");
       }
     }
-    replicas.values().forEach(item -> settle(item, Objects.requireNonNull(item.home)));
+    replicas.values().forEach(item -> Objects.requireNonNull(item.home).settle(item));
   }
 
   private Site site(Node node, @Nullable VolumeInventory disk) {
@@ -91,12 +91,6 @@ final class Survey {
       warnings.accept("node %s has no history, so its own load counts as 0".formatted(site.name));
     }
     return site;
-  }
-
-  private static void settle(Item item, Site site) {
-    item.site = site;
-    site.items.add(item);
-    site.load.add(item.load, 1);
   }
 
   private void add(Service service) {
@@ -244,7 +238,7 @@ final class Survey {
             "container %s uses volume %s".formatted(volume.getContainers(0), volume.getName()));
       }
     }
-    for (var group : VolumeGroup.allOn(state, site.node.getId())) {
+    for (var group : VolumeGroup.allOn(state, site.id())) {
       site.volumes.addAll(group.volumes());
       var members =
           group.tasks().stream()
@@ -269,7 +263,7 @@ final class Survey {
           item.obstacle = "volume %s has driver options, or a container uses it".formatted(name);
         }
       }
-      settle(item, site);
+      site.settle(item);
     }
     stored.values().removeIf(StoredVolume::getAnonymous);
     site.leftVolumes.addAll(stored.keySet());
@@ -282,7 +276,7 @@ final class Survey {
                 .formatted(
                     Packing.some(members.stream().map(member -> member.name).toList()),
                     Packing.some(group.volumes())),
-            members.stream().map(member -> member.tasks.getFirst()).toList(),
+            members.stream().map(member -> member.task()).toList(),
             new Load(demand.steps()),
             site);
     item.group = group;

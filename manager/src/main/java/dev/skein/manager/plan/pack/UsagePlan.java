@@ -52,7 +52,7 @@ public final class UsagePlan {
   private final Survey survey;
   private final List<Site> sites;
   private final List<Site> gone;
-  private final Packing packing;
+  private final UsagePacking packing;
   private final Search search;
 
   private final Map<Site, Price> prices = new HashMap<>();
@@ -83,9 +83,8 @@ public final class UsagePlan {
     this.demand = demand;
     this.survey = new Survey(state, demand, disks, query, plan::addWarnings);
     this.sites = List.copyOf(survey.sites.values());
-    this.gone =
-        sites.stream().filter(site -> query.getWithoutList().contains(site.node.getId())).toList();
-    this.packing = new Packing(state, demand, sites);
+    this.gone = sites.stream().filter(site -> query.getWithoutList().contains(site.id())).toList();
+    this.packing = new UsagePacking(state, demand, sites);
     this.search = new Search(packing);
 
     sites.forEach(site -> prices.put(site, Price.of(site, plan::addWarnings)));
@@ -99,7 +98,7 @@ public final class UsagePlan {
       if (!packing.expect(item) && refused.add(item.name)) {
         // Measured load that has no room is a problem; a replica that waits today is not the
         // plan's.
-        var service = Objects.requireNonNull(state.service(item.tasks.getFirst().getServiceId()));
+        var service = Objects.requireNonNull(state.service(item.task().getServiceId()));
         Consumer<String> say =
             service.getSpec().hasAutoscale() ? plan::addProblems : plan::addWarnings;
         say.accept(packing.misfit(item, false));
@@ -107,7 +106,7 @@ public final class UsagePlan {
     }
     for (var site : sites) {
       plan.addNodesBuilder()
-          .setId(site.node.getId())
+          .setId(site.id())
           .setName(site.name)
           .setSize(site.node.getDescription().getResources())
           .setBefore(site.load.peak())
@@ -199,7 +198,7 @@ public final class UsagePlan {
     }
     var cluster = Objects.requireNonNullElse(state.cluster(), Cluster.getDefaultInstance());
     var consolidated = cluster.getRearrangement().getEmptiedNodeIdsList();
-    if (site.isPaused() && replicas == 0 && !consolidated.contains(site.node.getId())) {
+    if (site.isPaused() && replicas == 0 && !consolidated.contains(site.id())) {
       return "it is paused and has no replicas; the machine may have work that is not Skein's";
     }
     var containers = site.node.getDescription().getContainerNetworksList();
@@ -278,12 +277,12 @@ public final class UsagePlan {
   private void addMoves(Item item, Site from) {
     var to = Objects.requireNonNull(item.site);
     for (var task : item.tasks) {
-      var move = Movable.move(state, task, to.node.getId()).toBuilder();
+      var move = Movable.move(state, task, to.id()).toBuilder();
       if (item.group != null) {
         move.addAllVolumes(VolumeGroup.volumesOf(state, task, task.getNodeId()));
       }
       plan.addAllWarnings(Movable.warnings(state, List.of(move.build())));
-      var isFirst = task.equals(item.tasks.getFirst());
+      var isFirst = task.equals(item.task());
       plan.addMovesBuilder()
           .setMove(move)
           .setReplica(Movable.name(state, task.getServiceId(), task.getSlot()))

@@ -1,4 +1,5 @@
-/// Plans a consolidation by measured usage: which nodes can be emptied, and why the others stay.
+/// Plans a consolidation by measured usage or by reservations: which nodes can be emptied, and why
+/// the others stay.
 @NullMarked
 package dev.skein.manager.plan.pack;
 

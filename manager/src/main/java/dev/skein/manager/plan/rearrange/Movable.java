@@ -111,7 +111,7 @@ public final class Movable {
   }
 
   /// The nodes that are ready and active.
-  static List<Node> usableNodes(ClusterState state) {
+  public static List<Node> usableNodes(ClusterState state) {
     return state.nodes().values().stream()
         .filter(NodeStates::isReady)
         .filter(NodeStates::isActive)

@@ -13,24 +13,18 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Proposes rearrangements, and begins and ends them. Pure.
+/// Proposes rebalances, and begins and ends rearrangements. Pure.
 public final class Rearrangements {
   /// Maximum replicas that may be moving at once.
   public static final int MOVES_AT_ONCE_MAX = 100;
 
   private Rearrangements() {}
 
-  /// The moves that a rearrangement would make now.
+  /// The moves that a rebalance would make now.
   ///
   /// @param service moves only this service's replicas; null for all services
-  public static RearrangeResponse proposal(
-      ClusterState state,
-      RearrangementPurpose purpose,
-      @Nullable Service service,
-      boolean moveVolumes) {
-    if (purpose == RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE) {
-      return ConsolidatePlan.of(state, moveVolumes);
-    }
+  public static RearrangeResponse rebalance(
+      ClusterState state, @Nullable Service service, boolean moveVolumes) {
     var moves =
         service == null
             ? SpreadPlan.of(state, moveVolumes)

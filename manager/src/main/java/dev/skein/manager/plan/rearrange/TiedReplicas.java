@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Decides whether a replica may take its volumes along in a plan that moves one replica at a time.
 /// A machine that can migrate always may, and goes only to nodes that suit it. Lives for one plan.
-final class TiedReplicas {
+public final class TiedReplicas {
   private static final VolumeJobType MOVE = VolumeJobType.VOLUME_JOB_TYPE_MOVE;
 
   private final ClusterState state;
@@ -27,7 +27,7 @@ final class TiedReplicas {
   private final Map<String, VolumeGroup> groups = new HashMap<>();
 
   /// @param isAllowed whether the user has asked to move volumes
-  TiedReplicas(ClusterState state, boolean isAllowed) {
+  public TiedReplicas(ClusterState state, boolean isAllowed) {
     this.state = state;
     this.isAllowed = isAllowed;
     this.targets = new VolumeTargets(state);
@@ -47,7 +47,7 @@ final class TiedReplicas {
   }
 
   /// Why its volumes keep the task on its node; null if they don't.
-  @Nullable String obstacle(Task task) {
+  public @Nullable String obstacle(Task task) {
     if (isLive(task)) {
       return null;
     }
@@ -73,7 +73,7 @@ final class TiedReplicas {
   }
 
   /// Whether the node may take the volumes of a task that has no [#obstacle].
-  boolean fits(Node node, Task task) {
+  public boolean fits(Node node, Task task) {
     var group = groupOf(task);
     if (group == null) {
       return !isLive(task) || MigrationRules.misfit(state, task, node) == null;
@@ -82,7 +82,7 @@ final class TiedReplicas {
   }
 
   /// The task's move. Its volumes count as those of the other node from now on.
-  Move move(Task task, String toNodeId) {
+  public Move move(Task task, String toNodeId) {
     var move = Movable.move(state, task, toNodeId);
     var group = groupOf(task);
     if (group == null) {

@@ -16,7 +16,7 @@ import dev.skein.manager.fact.ServiceImages;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.migrate.MigrationRules;
-import dev.skein.manager.plan.rearrange.Rearrangements;
+import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -387,9 +387,7 @@ class MigrationTest {
     large.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.hostname==a");
     lab.start(large);
 
-    var plan =
-        Rearrangements.proposal(
-            world.state(), RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE, null, false);
+    var plan = ReservationPacking.plan(world.state(), false);
     assertThat(plan.getEmptiedNodeIdsList()).containsExactly("z");
     assertThat(plan.getMovesList())
         .filteredOn(Move::getLive)

@@ -1,19 +1,19 @@
-package dev.skein.manager.plan.rearrange;
+package dev.skein.manager.plan.pack;
 
 import java.util.HashMap;
 import java.util.Map;
 
 /// Counts one service's replicas by node, so that a consolidation keeps the service on two nodes.
-public final class ReplicaCounts {
+final class ReplicaCounts {
   private final Map<String, Integer> byNode = new HashMap<>();
 
   /// Adds replicas to a node; a negative number removes them.
-  public void add(String nodeId, int replicas) {
+  void add(String nodeId, int replicas) {
     byNode.merge(nodeId, replicas, (a, b) -> a + b == 0 ? null : a + b);
   }
 
   /// Returns whether moving so many replicas would gather the service on one node.
-  public boolean leavesOneNode(String from, String to, int replicas) {
+  boolean leavesOneNode(String from, String to, int replicas) {
     return byNode.size() == 2 && byNode.containsKey(to) && byNode.getOrDefault(from, 0) == replicas;
   }
 }

@@ -1,0 +1,226 @@
+package dev.skein.manager.plan.pack;
+
+import dev.skein.manager.fact.Migrations;
+import dev.skein.manager.fact.VolumeGroup;
+import dev.skein.manager.plan.Demand;
+import dev.skein.manager.plan.migrate.MigrationRules;
+import dev.skein.manager.plan.schedule.Refusal;
+import dev.skein.manager.plan.volume.VolumeTargets;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Packs by the scheduler's rules and by measured loads, and keeps room for a lost node. An item
+/// goes to the node that is least full with it.
+final class UsagePacking extends Packing {
+  private static final String RESERVED = "too much is reserved";
+  private static final String DISK = "too little disk space is free";
+
+  private final VolumeTargets targets;
+  private final Demand demand;
+  private final Map<String, Spread> spreads = new HashMap<>();
+  private final Comparator<Item> largestFirst;
+  // The nodes whose loss was last found unbearable come first.
+  private final List<Site> losses;
+
+  /// @param sites with the items that run on them
+  UsagePacking(ClusterState state, Demand demand, List<Site> sites) {
+    super(state, sites);
+    this.targets = new VolumeTargets(state);
+    this.demand = demand;
+    this.losses = new ArrayList<>(sites);
+    var cpus = sites.stream().mapToDouble(site -> site.cpus).sum();
+    var memory = sites.stream().mapToDouble(site -> site.memoryBytes).sum();
+    this.largestFirst =
+        Comparator.<Item>comparingDouble(item -> -item.load.share(cpus, memory))
+            .thenComparing(item -> item.name);
+    sites.forEach(site -> site.items.forEach(item -> count(item, site, 1)));
+  }
+
+  @Override
+  List<Item> largestFirst(Stream<Item> items) {
+    return items.sorted(largestFirst).toList();
+  }
+
+  @Override
+  double score(Item item, Site site, boolean isMove) {
+    var share = site.estimate(item.load);
+    return share > Site.FULL ? NEVER : share + (isMove && site.isHeldBack ? 1 : 0);
+  }
+
+  @Override
+  boolean accepts(Item item, Site site, boolean isMove) {
+    return site.share(item.load, site.worst(item.load)) <= Site.FULL
+        && refusal(item, site, isMove) == null;
+  }
+
+  @Override
+  boolean keepsSpareRoom() {
+    return true;
+  }
+
+  @Override
+  @Nullable String confirm(List<Item> moved) {
+    var loss = unbearableLoss(false);
+    return loss == null ? null : "it is needed as spare room: without it, " + loss;
+  }
+
+  /// Gives room to an item that does not run: on its site if it has one.
+  boolean expect(Item item) {
+    var tie = item.site;
+    if (tie == null) {
+      return place(item, false);
+    }
+    item.site = null;
+    put(item, tie, null);
+    return true;
+  }
+
+  @Override
+  void count(Item item, Site site, int sign) {
+    if (item.home != null) {
+      item.tasks.forEach(task -> spread(task).count(site, sign));
+    }
+  }
+
+  private Spread spread(Task task) {
+    return spreads.computeIfAbsent(
+        task.getServiceId(),
+        id ->
+            new Spread(
+                Objects.requireNonNull(board.revisions(id)).currentRequirements().spreadOver()));
+  }
+
+  /// Why the node can't take the item, apart from its load; null if it can.
+  private @Nullable String refusal(Item item, Site site, boolean isMove) {
+    var refusal = board.refusalOf(site.node, item.tasks);
+    if (refusal == Refusal.RESOURCES) {
+      var isGeneric = item.tasks.stream().anyMatch(task -> task.getGenericResourcesCount() > 0);
+      return isGeneric ? refusal.text() : RESERVED;
+    }
+    if (refusal != null) {
+      return refusal.text();
+    }
+    var objection = isMove ? objection(item, site) : null;
+    if (objection != null || item.group == null || site.disk == null) {
+      return objection;
+    }
+    // Volumes that leave free nothing: their old copies stay for a while.
+    var bytes = item.bytes + site.incoming.stream().mapToLong(other -> other.bytes).sum();
+    return bytes > site.disk.getFreeBytes() ? DISK : null;
+  }
+
+  private @Nullable String objection(VolumeGroup group, Site to, VolumeJobType type) {
+    var coming = to.incoming.stream().map(other -> Objects.requireNonNull(other.group).volumes());
+    if (!Collections.disjoint(to.volumes, group.volumes())
+        || coming.anyMatch(names -> !Collections.disjoint(names, group.volumes()))) {
+      return "it has another volume of the same name, or gets one";
+    }
+    if (to.disk == null) {
+      return "its free disk space is not known";
+    }
+    // Replicas that don't run have constraints too. Asking about them takes long.
+    return VolumeGroup.replicas(group.claims()).size() > group.tasks().size()
+        ? targets.refusal(group, to.node, type)
+        : VolumeTargets.lack(to.node, type);
+  }
+
+  private @Nullable String objection(Item item, Site to) {
+    if (item.home == null || item.site == null) {
+      return null;
+    }
+    // Otherwise the order of the moves would matter among them.
+    if (item.home.isRelieved && to.isRelieved) {
+      return "the node is overloaded itself";
+    }
+    for (var task : item.tasks) {
+      var replicas =
+          item.tasks.stream().filter(each -> each.getServiceId().equals(task.getServiceId()));
+      var objection = spread(task).objection(item.site, to, (int) replicas.count());
+      if (objection != null) {
+        return objection;
+      }
+    }
+    var misfit =
+        item.isLive
+            ? MigrationRules.misfit(state, item.task(), to.node)
+            : MigrationRules.pinned(state, item.tasks, to.node);
+    var type = item.isLive ? Migrations.TYPE : VolumeJobType.VOLUME_JOB_TYPE_MOVE;
+    return misfit != null || item.group == null ? misfit : objection(item.group, to, type);
+  }
+
+  @Override
+  String misfit(Item item, boolean isMove) {
+    var refusals = new TreeMap<String, List<String>>();
+    var allowed = new ArrayList<Site>();
+    for (var site : others(item)) {
+      var refusal = refusal(item, site, isMove);
+      if (refusal == null) {
+        allowed.add(site);
+      } else {
+        refusals.computeIfAbsent(refusal, _ -> new ArrayList<>()).add(site.name);
+      }
+    }
+    var causes = new StringJoiner("; ").setEmptyValue("no other node is left");
+    allowed.stream()
+        .min(Comparator.comparingDouble(site -> site.share(item.load, site.worst(item.load))))
+        .ifPresent(
+            site ->
+                causes.add(
+                    "%s comes closest, and lacks %s"
+                        .formatted(site.name, site.lack(item.load, demand))));
+    refusals.forEach((refusal, names) -> causes.add(some(names) + ": " + refusal));
+    return "%s fits nowhere (%s)".formatted(item.name, causes);
+  }
+
+  /// Tries the loss of each node in turn, and says what finds no room; null if all does.
+  ///
+  /// @param isToday whether to excuse, from here on, the items that their rules allow no other node
+  @Nullable String unbearableLoss(boolean isToday) {
+    for (var i = 0; i < losses.size(); i++) {
+      var site = losses.get(i);
+      var trial = new ArrayList<Runnable>();
+      var misfit = rescue(site, isToday, trial);
+      trial.forEach(Runnable::run);
+      if (misfit != null) {
+        losses.addFirst(losses.remove(i));
+        return "if node %s were lost, %s".formatted(site.name, misfit);
+      }
+    }
+    return null;
+  }
+
+  /// Gives the node's items room on the others as well.
+  ///
+  /// @param undo gets what gives that room back
+  private @Nullable String rescue(Site lost, boolean isToday, List<Runnable> undo) {
+    for (var item : largestFirst(lost.items.stream().filter(each -> !each.isBound))) {
+      var site = choose(item, false);
+      if (site != null) {
+        var held = take(item, site, null);
+        undo.add(() -> giveBack(item, site, held));
+        continue;
+      }
+      item.isBound =
+          isToday
+              && others(item).stream()
+                  .map(other -> refusal(item, other, false))
+                  .noneMatch(why -> why == null || why.equals(RESERVED) || why.equals(DISK));
+      if (!item.isBound) {
+        return misfit(item, false);
+      }
+    }
+    return null;
+  }
+}

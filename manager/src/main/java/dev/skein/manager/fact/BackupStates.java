@@ -1,7 +1,6 @@
 package dev.skein.manager.fact;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.fact.cron.CronException;
 import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Schedule;
@@ -234,17 +233,11 @@ public final class BackupStates {
   /// The schedule of a service's backups; null if it has none that this program understands.
   public static @Nullable CronSchedule cron(Service service) {
     var setting = service.getSpec().getVolumeBackup();
-    try {
-      return setting.getSchedule().isEmpty()
-          ? null
-          : CronSchedule.of(
-              Schedule.newBuilder()
-                  .setExpression(setting.getSchedule())
-                  .setTimezone(setting.getTimezone())
-                  .build());
-    } catch (CronException notUnderstood) {
-      return null;
-    }
+    var schedule =
+        Schedule.newBuilder()
+            .setExpression(setting.getSchedule())
+            .setTimezone(setting.getTimezone());
+    return setting.getSchedule().isEmpty() ? null : CronSchedule.orNull(schedule.build());
   }
 
   /// The service whose setting applies to the whole group: by name, the first with a schedule, or

@@ -27,8 +27,7 @@ public final class ClaimHolders {
 
   /// The members, and then the removed nodes.
   public static List<Node> of(ClusterState state) {
-    var holders = new ArrayList<Node>();
-    state.nodes().values().forEach(holders::add);
+    var holders = new ArrayList<>(state.nodes().values());
     var cluster = state.cluster();
     if (cluster != null) {
       holders.addAll(cluster.getRemovedNodesList());

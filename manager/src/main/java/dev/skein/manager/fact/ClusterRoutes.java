@@ -15,6 +15,7 @@ import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,8 @@ public final class ClusterRoutes {
 
   public static List<Entry> all(ClusterState state) {
     var all = new ArrayList<Entry>();
-    for (var service : owners(state, Claims.ROUTES)) {
+    for (var id : new LinkedHashSet<>(ownerIds(state))) {
+      var service = Objects.requireNonNull(state.service(id));
       service.getSpec().getRoutesList().forEach(route -> all.add(new Entry(service, route)));
     }
     return all;
@@ -47,13 +49,6 @@ public final class ClusterRoutes {
   /// The ids of the routes' services, one for each route.
   public static Collection<String> ownerIds(ClusterState state) {
     return state.claims().valuesWithPrefix(Claims.ROUTES);
-  }
-
-  private static List<Service> owners(ClusterState state, String prefix) {
-    return state.claims().valuesWithPrefix(prefix).stream()
-        .distinct()
-        .map(id -> Objects.requireNonNull(state.service(id)))
-        .toList();
   }
 
   public static RoutingConfig config(ClusterState state) {

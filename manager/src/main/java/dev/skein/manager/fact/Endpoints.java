@@ -1,6 +1,7 @@
 package dev.skein.manager.fact;
 
 import dev.skein.model.Networks;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
@@ -23,6 +24,12 @@ public final class Endpoints {
   /// The ids of the overlay networks in which a task of this revision needs addresses.
   public static List<String> overlays(Service service, long specVersion) {
     return Networks.overlays(Revisions.template(service, specVersion));
+  }
+
+  /// The port with its protocol and its mode written out.
+  public static PortConfig.Builder explicit(PortConfig port) {
+    var mode = isHostMode(port) ? PublishMode.PUBLISH_MODE_HOST : PublishMode.PUBLISH_MODE_INGRESS;
+    return port.toBuilder().setProtocol(Ports.protocol(port)).setPublishMode(mode);
   }
 
   /// Whether the port is published on the task's own node only.

@@ -20,7 +20,7 @@ public final class ImageUsers {
             .forEach(name -> add(name, "service " + service.getSpec().getName()));
       }
     }
-    StackImages.named(state).forEach(name -> add(name, "a kept revision of a stack"));
+    ServiceImages.ofStacks(state).forEach(name -> add(name, "a kept revision of a stack"));
     KeptDisks.images(state).forEach(this::add);
   }
 

@@ -1,6 +1,5 @@
 package dev.skein.manager.fact;
 
-import dev.skein.manager.fact.cron.CronException;
 import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -125,15 +124,7 @@ public final class Jobs {
 
   /// A scheduled job's next due time after the last one handled; null if there is none.
   public static @Nullable Instant nextDue(Service job) {
-    if (isSuspended(job.getSpec())) {
-      return null;
-    }
-    try {
-      return CronSchedule.of(job.getSpec().getSchedule())
-          .next(Times.instant(job.getJobStatus().getScheduledAt()));
-    } catch (CronException notUnderstood) {
-      // Another version of Skein accepted this schedule.
-      return null;
-    }
+    var cron = isSuspended(job.getSpec()) ? null : CronSchedule.orNull(job.getSpec().getSchedule());
+    return cron == null ? null : cron.next(Times.instant(job.getJobStatus().getScheduledAt()));
   }
 }

@@ -13,6 +13,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import dev.skein.state.Revisions;
 import java.util.HashSet;
 import java.util.Optional;
@@ -74,18 +75,30 @@ public final class ServiceImages {
     var named = ImageNames.newBuilder();
     Stream.concat(
             state.services().values().stream().flatMap(ServiceImages::images),
-            Stream.concat(StackImages.named(state), KeptDisks.images(state).keySet().stream()))
+            Stream.concat(ofStacks(state), KeptDisks.images(state).keySet().stream()))
         .map(image -> image.canonical().toString())
         .filter(candidates::remove)
         .forEach(named::addNames);
     return named.build();
   }
 
+  /// The images that the kept revisions of stacks name.
+  public static Stream<ImageName> ofStacks(ClusterState state) {
+    return images(
+        state.objects(Kinds.STACK_DEFINITION).values().stream()
+            .flatMap(definition -> definition.getServicesList().stream())
+            .map(service -> service.getSpec().getTaskTemplate()));
+  }
+
   static Stream<ImageName> images(Service service) {
-    return Stream.concat(
-            Stream.of(service.getSpec(), service.getPreviousSpec())
-                .map(ServiceSpec::getTaskTemplate),
-            service.getRevisionsList().stream().map(SpecRevision::getTask))
+    var specs = Stream.of(service.getSpec(), service.getPreviousSpec());
+    var revisions = service.getRevisionsList().stream().map(SpecRevision::getTask);
+    return images(Stream.concat(specs.map(ServiceSpec::getTaskTemplate), revisions));
+  }
+
+  /// Includes the images of mounts and seeds.
+  private static Stream<ImageName> images(Stream<TaskSpec> tasks) {
+    return tasks
         .flatMap(task -> TaskImages.of(task).stream())
         .filter(ImageName::isValid)
         .map(ImageName::parse);

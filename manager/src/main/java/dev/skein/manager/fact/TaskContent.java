@@ -3,7 +3,6 @@ package dev.skein.manager.fact;
 import dev.skein.model.Defaults;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
-import dev.skein.model.Ports;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
@@ -12,7 +11,6 @@ import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ResourceRequirements;
 import dev.skein.proto.v1.SecretReference;
 import dev.skein.proto.v1.ServiceSpec;
@@ -222,13 +220,6 @@ public final class TaskContent {
 
   private static PortConfig content(PortConfig port) {
     // Options concern only the mesh, so changing them replaces no task.
-    return port.toBuilder()
-        .clearOptions()
-        .setProtocol(Ports.protocol(port))
-        .setPublishMode(
-            Endpoints.isHostMode(port)
-                ? PublishMode.PUBLISH_MODE_HOST
-                : PublishMode.PUBLISH_MODE_INGRESS)
-        .build();
+    return Endpoints.explicit(port).clearOptions().build();
   }
 }

@@ -145,11 +145,8 @@ final class Overviews {
         rollouts.add(views.rollout(stack));
       } else if (latest.getState() == DeploymentState.DEPLOYMENT_STATE_FAILED) {
         var why = survey.sentence(stack, latest.getMessage());
-        found(
-            "stack",
-            name,
-            CONDITION_FAILING,
-            "Revision " + latest.getNumber() + " failed: " + why + ".");
+        var text = "Revision " + latest.getNumber() + " failed: " + why + ".";
+        found("stack", name, CONDITION_FAILING, text);
       }
     }
   }

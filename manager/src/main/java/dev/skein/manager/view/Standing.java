@@ -18,7 +18,6 @@ import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.HealthState;
-import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -176,9 +175,7 @@ final class Standing {
     if (!Jobs.isComplete(task)) {
       return task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN;
     }
-    var policy = service.getSpec().getTaskTemplate().getRestartPolicy();
-    return !Jobs.isJob(service)
-        && Defaults.restartCondition(policy) == RestartCondition.RESTART_CONDITION_ANY;
+    return !Jobs.isJob(service) && !Services.hasCompleted(service, task);
   }
 
   /// A task of a crash loop is not healthy between its crashes.

@@ -180,14 +180,9 @@ final class Timeline {
     }
     if (event.containsAttributes("replicas.new")) {
       var how = event.containsAttributes("autoscale") ? "autoscaled" : "scaled";
-      return new Said(
-          CONDITION_IDLE,
-          "was "
-              + how
-              + " from "
-              + get(event, "replicas.old")
-              + " to "
-              + get(event, "replicas.new"));
+      var change =
+          "from %s to %s".formatted(get(event, "replicas.old"), get(event, "replicas.new"));
+      return new Said(CONDITION_IDLE, "was " + how + " " + change);
     }
     return null;
   }

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.admission.Specs;
-import dev.skein.manager.fact.StackImages;
+import dev.skein.manager.fact.ServiceImages;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -134,7 +134,7 @@ class StackAdmissionTest extends StackWorld {
 
     entry("added");
     assertThat(lines(deployed())).containsExactly("CREATE added");
-    assertThat(StackImages.named(world.state()))
+    assertThat(ServiceImages.ofStacks(world.state()))
         .allMatch(image -> image.toString().endsWith(DIGEST))
         .hasSize(2);
     assertThat(lines(rollBack(0))).containsExactly("REMOVE added");

@@ -103,6 +103,15 @@ public final class CronSchedule {
     return known;
   }
 
+  /// Returns null for a schedule that another version of Skein admitted and this one can't parse.
+  public static @Nullable CronSchedule orNull(Schedule schedule) {
+    try {
+      return of(schedule);
+    } catch (CronException notUnderstood) {
+      return null;
+    }
+  }
+
   /// Parses an expression of five fields, or of six that begin with the second, or a nickname like
   /// `@daily`.
   ///

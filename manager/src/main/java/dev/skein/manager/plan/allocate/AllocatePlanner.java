@@ -74,14 +74,9 @@ public final class AllocatePlanner implements Planner {
     }
     switch (ports.allocate(service)) {
       case PublishedPorts.Allocated(var allocated) -> {
-        plan.update(
-            service.toBuilder()
-                .setEndpoint(
-                    service.getEndpoint().toBuilder()
-                        .clearPorts()
-                        .setSpec(service.getSpec().getEndpointSpec())
-                        .addAllPorts(allocated))
-                .build());
+        var endpoint = service.getEndpoint().toBuilder().clearPorts().addAllPorts(allocated);
+        endpoint.setSpec(service.getSpec().getEndpointSpec());
+        plan.update(service.toBuilder().setEndpoint(endpoint).build());
         release(service, state, now, plan);
       }
       case PublishedPorts.Refused(var reason) -> explain(service, reason, state, now, plan);

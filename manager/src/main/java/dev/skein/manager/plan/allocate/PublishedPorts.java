@@ -8,7 +8,6 @@ import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
-import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -70,7 +69,7 @@ final class PublishedPorts {
     var ports = new ArrayList<PortConfig>(wanted.size());
     for (var port : wanted) {
       if (!isDynamic(port)) {
-        ports.add(explicit(port, port.getPublishedPort()));
+        ports.add(Endpoints.explicit(port).build());
         continue;
       }
       var number = dynamic(service, port, taken, mine);
@@ -83,7 +82,7 @@ final class PublishedPorts {
                     Ports.text(Ports.protocol(port), port.getTargetPort())));
       }
       mine.put(new Port(Ports.protocol(port), number), service);
-      ports.add(explicit(port, number));
+      ports.add(Endpoints.explicit(port).setPublishedPort(number).build());
     }
     taken.values().removeIf(holder -> holder.getId().equals(service.getId()));
     taken.putAll(mine);
@@ -115,17 +114,6 @@ final class PublishedPorts {
       }
     }
     return 0;
-  }
-
-  private static PortConfig explicit(PortConfig port, int number) {
-    return port.toBuilder()
-        .setProtocol(Ports.protocol(port))
-        .setPublishMode(
-            Endpoints.isHostMode(port)
-                ? PublishMode.PUBLISH_MODE_HOST
-                : PublishMode.PUBLISH_MODE_INGRESS)
-        .setPublishedPort(number)
-        .build();
   }
 
   /// Whether the cluster chooses the port. A host-mode port without a number is chosen by the node

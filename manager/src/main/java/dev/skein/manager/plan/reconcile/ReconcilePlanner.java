@@ -308,14 +308,9 @@ public final class ReconcilePlanner implements Planner {
     }
 
     private boolean isFilledSomewhere(Service service) {
-      for (var task : state.tasksOfService(service.getId())) {
-        if (TaskStates.wantsToRun(task)
-            && !task.getNodeId().isEmpty()
-            && Jobs.isPresent(service, task)) {
-          return true;
-        }
-      }
-      return false;
+      return state.tasksOfService(service.getId()).stream()
+          .filter(task -> TaskStates.wantsToRun(task) && !task.getNodeId().isEmpty())
+          .anyMatch(task -> Jobs.isPresent(service, task));
     }
 
     /// @param waiting number of the current service's tasks without a node

@@ -3,7 +3,6 @@ package dev.skein.manager.plan.reconcile;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.cron.CronException;
 import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
@@ -15,13 +14,10 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.Schedule;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
-import java.util.HashSet;
-import org.jspecify.annotations.Nullable;
 
 /// Begins the runs of scheduled jobs when they are due, or skips them as the schedule's concurrency
 /// requires. The job's status records the last due time handled, so no due time has two runs under
@@ -47,7 +43,7 @@ public final class RunPlanner implements Planner {
   }
 
   private void look(Service job, ClusterState state, Instant now, Plan.Builder plan) {
-    var cron = cron(job.getSpec().getSchedule());
+    var cron = CronSchedule.orNull(job.getSpec().getSchedule());
     if (cron == null) {
       return;
     }
@@ -66,15 +62,6 @@ public final class RunPlanner implements Planner {
     var next = cron.next(seenTo);
     if (next != null) {
       plan.wake(new DirtyKey.OfService(job.getId()), next);
-    }
-  }
-
-  /// Null for an expression that another version of this program admitted and this one can't parse.
-  private static @Nullable CronSchedule cron(Schedule schedule) {
-    try {
-      return CronSchedule.of(schedule);
-    } catch (CronException notUnderstood) {
-      return null;
     }
   }
 
@@ -105,15 +92,13 @@ public final class RunPlanner implements Planner {
   }
 
   /// The number of iterations with unfinished tasks.
-  private static int runs(Service job, ClusterState state) {
+  private static long runs(Service job, ClusterState state) {
     var revisions = new ServiceRevisions(job);
-    var iterations = new HashSet<Long>();
-    for (var task : state.tasksOfService(job.getId())) {
-      if (isActive(task, revisions, state)) {
-        iterations.add(Jobs.iteration(task));
-      }
-    }
-    return iterations.size();
+    return state.tasksOfService(job.getId()).stream()
+        .filter(task -> isActive(task, revisions, state))
+        .map(Jobs::iteration)
+        .distinct()
+        .count();
   }
 
   /// Whether the last run is not over: tasks may still be running, even if asked to stop, or have
@@ -134,12 +119,13 @@ public final class RunPlanner implements Planner {
     if (job.getJobStatus().getWaiting()) {
       return true;
     }
+    var tasks = state.tasksOfService(job.getId());
     if (Mode.of(job.getSpec()) == Mode.REPLICATED_JOB) {
-      return new JobSlots(job, state.tasksOfService(job.getId()), Jobs.iteration(job))
+      return new JobSlots(job, tasks, Jobs.iteration(job))
           .isOver(Defaults.totalCompletions(job.getSpec()));
     }
     var revisions = new ServiceRevisions(job);
-    for (var task : state.tasksOfService(job.getId())) {
+    for (var task : tasks) {
       if (Jobs.isPresent(job, task)
           && isActive(task, revisions, state)
           && !(task.getNodeId().isEmpty() && !task.getStatus().getErr().isEmpty())) {
@@ -147,16 +133,8 @@ public final class RunPlanner implements Planner {
       }
     }
     var slots = NodeSlots.of(job, state);
-    return slots.unfilled().isEmpty() && (slots.any() || hasTask(job, state));
-  }
-
-  private static boolean hasTask(Service job, ClusterState state) {
-    for (var task : state.tasksOfService(job.getId())) {
-      if (Jobs.isPresent(job, task)) {
-        return true;
-      }
-    }
-    return false;
+    return slots.unfilled().isEmpty()
+        && (slots.any() || tasks.stream().anyMatch(task -> Jobs.isPresent(job, task)));
   }
 
   /// Whether the task is unfinished. A global job does not wait for tasks on a node that is down.

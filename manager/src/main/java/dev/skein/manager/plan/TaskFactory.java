@@ -10,6 +10,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.IdSource;
+import dev.skein.state.Revisions;
 import java.time.Instant;
 
 /// Creates new tasks. As thread-safe as its id source.
@@ -38,6 +39,16 @@ public final class TaskFactory {
         .setSpecVersion(specVersion)
         .setDesiredState(desired)
         .setStatus(allocated ? pending(now) : status(TaskState.TASK_STATE_NEW, "created", now));
+  }
+
+  /// A replacement outside of updates. It keeps the slot's revision: only the update planner
+  /// changes that, and it may have stopped for a reason.
+  public Task.Builder successor(
+      Service service, Task task, Slot slot, TaskState desired, Instant now) {
+    var version = Revisions.has(service, task) ? task.getSpecVersion() : service.getSpecVersion();
+    return create(service, slot, version, desired, now)
+        .setRestarts(task.getRestarts())
+        .setRestartStreak(task.getRestartStreak());
   }
 
   /// A status that the managers give a task.

@@ -38,7 +38,9 @@ import java.util.stream.Stream;
 /// joined again. A node gets a claim only through a task that the scheduler has given it.
 ///
 /// Runs before the planners that replace tasks.
-public final class ClaimPlanner implements Planner {
+///
+/// @param allows whether a node satisfies a service's constraints
+public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner {
 
   /// Room for the claims of one node. Those of removed services give way, then new ones are
   /// dropped.
@@ -46,21 +48,13 @@ public final class ClaimPlanner implements Planner {
 
   private record Key(String service, String volume) {}
 
-  private final BiPredicate<Service, Node> allows;
-
-  /// @param allows whether a node satisfies a service's constraints
-  public ClaimPlanner(BiPredicate<Service, Node> allows) {
-    this.allows = allows;
-  }
-
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
     var plan = Plan.builder();
     var uses = uses(state, dirty);
-    if (uses.isEmpty() && dirty.nodes().isEmpty()) {
-      return plan.build();
+    if (!uses.isEmpty() || !dirty.nodes().isEmpty()) {
+      store(state, ClaimHolders.of(state), uses, plan);
     }
-    store(state, ClaimHolders.of(state), uses, plan);
     return plan.build();
   }
 
@@ -189,8 +183,7 @@ public final class ClaimPlanner implements Planner {
             && hasStarted(task)
             && !task.getVolumesMoved()
             // A restore of the swarm drops a node's claims, or gives them to its heir, and the
-            // node's
-            // tasks must not take them back.
+            // node's tasks must not take them back.
             && state.node(task.getNodeId()) != null
             && task.getSlot() <= VolumeHomes.SLOT_MAX) {
           for (var volume : sources(state, service, revision.getTask(), task)) {
@@ -211,12 +204,8 @@ public final class ClaimPlanner implements Planner {
   }
 
   private static boolean isClaimed(ClusterState state, Key key) {
-    for (var node : ClaimHolders.of(state)) {
-      if (slots(node.getVolumeClaimsList()).containsKey(key)) {
-        return true;
-      }
-    }
-    return false;
+    return ClaimHolders.of(state).stream()
+        .anyMatch(node -> slots(node.getVolumeClaimsList()).containsKey(key));
   }
 
   /// A node's description tells when a task has written to an anonymous volume.
@@ -287,7 +276,7 @@ public final class ClaimPlanner implements Planner {
     var excess = claims.stream().mapToInt(VolumeClaim::getSerializedSize).sum() - BYTES_PER_NODE;
     var kept = new ArrayList<VolumeClaim>();
     for (var claim : claims) {
-      if (excess > 0 && isObsolete(claim, state)) {
+      if (excess > 0 && state.serviceByName(claim.getService()) == null) {
         excess -= claim.getSerializedSize();
       } else {
         kept.add(claim);
@@ -297,9 +286,5 @@ public final class ClaimPlanner implements Planner {
       excess -= kept.removeLast().getSerializedSize();
     }
     return kept;
-  }
-
-  private static boolean isObsolete(VolumeClaim claim, ClusterState state) {
-    return state.serviceByName(claim.getService()) == null;
   }
 }

@@ -16,13 +16,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Raises the cluster's feature level once all managers support a higher one. Never lowers it,
 /// because the features may be in use.
-public final class FeaturePlanner implements Planner {
-  private final int program;
-
-  /// @param program the leader's own feature level
-  public FeaturePlanner(int program) {
-    this.program = program;
-  }
+///
+/// @param program the leader's own feature level
+public record FeaturePlanner(int program) implements Planner {
 
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {

@@ -128,22 +128,17 @@ final class Copies {
   }
 
   private @Nullable Node choose(Image image, Map<String, ImageHolder> holders) {
-    var candidates =
-        state.nodes().values().stream()
-            .filter(StoredImages::canHold)
-            .filter(
-                node ->
-                    holders.containsKey(node.getId())
-                        ? mayTryAgain(holders.get(node.getId()))
-                        : holders.size() < HOLDERS_MAX)
-            .toList();
-    return candidates.stream()
+    var none = ImageHolder.getDefaultInstance();
+    return state.nodes().values().stream()
+        .filter(StoredImages::canHold)
+        .filter(
+            node ->
+                holders.containsKey(node.getId())
+                    ? mayTryAgain(holders.get(node.getId()))
+                    : holders.size() < HOLDERS_MAX)
         .min(
             Comparator.<Node>comparingInt(
-                    node ->
-                        holders
-                            .getOrDefault(node.getId(), ImageHolder.getDefaultInstance())
-                            .getFailures())
+                    node -> holders.getOrDefault(node.getId(), none).getFailures())
                 .thenComparing(node -> node.getSpec().getEphemeral())
                 .thenComparingLong(node -> bytesToFetch(image, node))
                 .thenComparing(node -> !runsTasksOf(image, node))

@@ -140,11 +140,8 @@ abstract sealed class Packing permits ReservationPacking, UsagePacking {
   }
 
   static String some(List<String> names) {
-    return names.size() <= NAMES_MAX
-        ? String.join(", ", names)
-        : String.join(", ", names.subList(0, NAMES_MAX))
-            + " and "
-            + (names.size() - NAMES_MAX)
-            + " more";
+    var first = String.join(", ", names.stream().limit(NAMES_MAX).toList());
+    var more = names.size() - NAMES_MAX;
+    return more > 0 ? first + " and " + more + " more" : first;
   }
 }

@@ -57,10 +57,12 @@ public final class ReapPlanner implements Planner {
   /// The slots to examine. A changed cluster may have a new history limit for all slots; a changed
   /// service may have ended an update of its own.
   private static Set<Slot> slotsToReap(ClusterState state, Dirty dirty) {
+    var slots = LinkedHashSet.<Slot>newLinkedHashSet(dirty.slots().size());
+    // The iterations of a job share the history of their place.
+    dirty.slots().forEach(slot -> slots.add(slot.place()));
     if (dirty.everything()) {
-      return places(dirty.slots());
+      return slots;
     }
-    var slots = places(dirty.slots());
     if (dirty.cluster()) {
       addThoseWithHistory(state.tasks().values(), slots);
     } else {
@@ -75,13 +77,6 @@ public final class ReapPlanner implements Planner {
         slots.add(Slot.of(task).place());
       }
     }
-  }
-
-  /// The places of the slots: a job's iterations share their history.
-  private static Set<Slot> places(Set<Slot> slots) {
-    var places = LinkedHashSet.<Slot>newLinkedHashSet(slots.size());
-    slots.forEach(slot -> places.add(slot.place()));
-    return places;
   }
 
   private static final class Round {

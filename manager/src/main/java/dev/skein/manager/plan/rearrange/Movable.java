@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.rearrange;
 
+import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.FixedAddresses;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Migrations;
@@ -11,7 +12,6 @@ import dev.skein.manager.plan.schedule.Joiners;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
 import dev.skein.model.SharedNamespaces;
-import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -40,12 +40,10 @@ public final class Movable {
 
   /// Whether a task on another node may take over from this one now.
   public static boolean isMovable(Task task, ClusterState state) {
-    if (!TaskStates.isRunning(task)
-        || !TaskStates.wantsToRun(task)
+    if (!DisruptionBudget.isAvailable(task, state)
         || task.getSlot() == 0
         // Only the scheduler can assign another node's generic resources.
         || task.getGenericResourcesCount() > 0
-        || Lineage.isLost(task, state)
         || Migrations.isMigrating(state, task)) {
       return false;
     }
@@ -60,9 +58,7 @@ public final class Movable {
   static long missing(Service service, ClusterState state) {
     var running = new HashSet<Integer>();
     for (var task : state.tasksOfService(service.getId())) {
-      if (TaskStates.isRunning(task)
-          && TaskStates.wantsToRun(task)
-          && !Lineage.isLost(task, state)) {
+      if (DisruptionBudget.isAvailable(task, state)) {
         running.add(task.getSlot());
       }
     }

@@ -35,7 +35,9 @@ import org.jspecify.annotations.Nullable;
 ///
 /// All its knowledge is in the state: the moves, the replacements, and when each began. It runs
 /// before the restart planner, which would otherwise replace the tasks that it gives up.
-public final class RearrangePlanner implements Planner {
+///
+/// @param ids creates the ids of automatic rearrangements, and of jobs
+public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Planner {
   /// How long a replacement may take to run, and how long all moves may be blocked.
   public static final Duration PATIENCE = Duration.ofMinutes(10);
 
@@ -43,15 +45,6 @@ public final class RearrangePlanner implements Planner {
   public static final Duration SETTLED_AFTER = Duration.ofSeconds(30);
 
   private static final int AUTOMATIC_MOVES_AT_ONCE = 1;
-
-  private final TaskFactory tasks;
-  private final IdSource ids;
-
-  /// @param ids creates the ids of automatic rearrangements, and of jobs
-  public RearrangePlanner(TaskFactory tasks, IdSource ids) {
-    this.tasks = tasks;
-    this.ids = ids;
-  }
 
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
@@ -94,7 +87,8 @@ public final class RearrangePlanner implements Planner {
       if (last == null || last.getMovedFrom().isEmpty() || TaskStates.isRunning(last)) {
         return;
       }
-      if (filling.stream().noneMatch(task -> isMovedBy(last, task) && isWell(task))) {
+      if (filling.stream()
+          .noneMatch(task -> task.getId().equals(last.getMovedFrom()) && isWell(task))) {
         // The old task is gone. A new one may go to any node, not just to this one's.
         if (Lineage.wasNeverAssigned(last)) {
           plan.desire(last, TaskState.TASK_STATE_SHUTDOWN);
@@ -109,10 +103,6 @@ public final class RearrangePlanner implements Planner {
         plan.desire(last, TaskState.TASK_STATE_SHUTDOWN);
         failed.put(last.getMovedFrom(), why);
       }
-    }
-
-    private boolean isMovedBy(Task successor, Task task) {
-      return task.getId().equals(successor.getMovedFrom());
     }
 
     private boolean isWell(Task task) {
@@ -165,10 +155,8 @@ public final class RearrangePlanner implements Planner {
     }
 
     private void end(Cluster cluster, RearrangementState how, String message) {
-      plan.update(
-          cluster.toBuilder()
-              .setRearrangement(Rearrangements.over(cluster.getRearrangement(), how, message, now))
-              .build());
+      var over = Rearrangements.over(cluster.getRearrangement(), how, message, now);
+      plan.update(cluster.toBuilder().setRearrangement(over).build());
     }
 
     // ---- Automatic rebalancing
@@ -189,18 +177,12 @@ public final class RearrangePlanner implements Planner {
         }
       }
       if (came) {
-        plan.update(
-            cluster.toBuilder()
-                .setRearrangement(
-                    Rearrangements.begun(
-                        ids.next(),
-                        RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE,
-                        SpreadPlan.of(state, false),
-                        List.of(),
-                        AUTOMATIC_MOVES_AT_ONCE,
-                        true,
-                        now))
-                .build());
+        var purpose = RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE;
+        var moves = SpreadPlan.of(state, false);
+        var begun =
+            Rearrangements.begun(
+                ids.next(), purpose, moves, List.of(), AUTOMATIC_MOVES_AT_ONCE, true, now);
+        plan.update(cluster.toBuilder().setRearrangement(begun).build());
       }
     }
   }

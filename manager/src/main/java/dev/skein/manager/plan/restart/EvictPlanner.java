@@ -50,11 +50,10 @@ import org.jspecify.annotations.Nullable;
 public final class EvictPlanner implements Planner {
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
 
-  private final Successors successors;
+  private final TaskFactory tasks;
 
   // Slots left in place by their service's budget or order, by service. They are examined again
-  // when any
-  // task of the service changes. An index: it is derived from the state.
+  // when any task of the service changes. An index: it is derived from the state.
   private final Map<String, Set<Slot>> held = new HashMap<>();
 
   // Slots that wait for their volumes or migrations. They are examined again when a job or a
@@ -62,7 +61,7 @@ public final class EvictPlanner implements Planner {
   private final Set<Slot> awaiting = new TreeSet<>();
 
   public EvictPlanner(TaskFactory tasks) {
-    this.successors = new Successors(tasks);
+    this.tasks = tasks;
   }
 
   @Override
@@ -146,18 +145,18 @@ public final class EvictPlanner implements Planner {
         if (service == null || !service.evicts(task, node)) {
           continue;
         }
+        var deadline = deadline(node, service);
         if (awaitsItsVolumes(task, node, service) || migrates(task, node)) {
           awaiting.add(slot);
-          var deadline = deadline(node, service);
           plan.wake(
               new DirtyKey.OfSlot(slot), now.isBefore(deadline) ? deadline : now.plus(LOOK_AGAIN));
         } else if (task.getId().equals(filling.getLast().getId())) {
-          evict(task, slot, lineage, service, deadline(node, service));
+          evict(task, node, slot, lineage, service);
         } else if (isNoLongerStartFirst(task, filling.getLast(), service)
             && budget(service).takeDown(slot)) {
           plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         } else {
-          evictPredecessor(task, slot, deadline(node, service));
+          evictPredecessor(task, slot, deadline);
         }
       }
     }
@@ -222,12 +221,12 @@ public final class EvictPlanner implements Planner {
       }
     }
 
-    private void evict(
-        Task task, Slot slot, Lineage lineage, ServiceRevisions service, Instant deadline) {
+    private void evict(Task task, Node node, Slot slot, Lineage lineage, ServiceRevisions service) {
       if (slot.isOfGlobalService()) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         return;
       }
+      var deadline = deadline(node, service);
       var spared = now.isBefore(deadline) && !Jobs.isJob(service.service());
       var available = DisruptionBudget.isAvailable(task, state);
       var startFirst = spared && available && isStartFirst(service);
@@ -237,24 +236,24 @@ public final class EvictPlanner implements Planner {
         return;
       }
       if (startFirst) {
-        plan.create(successors.of(task, slot, service, TaskState.TASK_STATE_RUNNING, now).build());
+        plan.create(
+            tasks
+                .successor(service.service(), task, slot, TaskState.TASK_STATE_RUNNING, now)
+                .build());
         plan.wake(new DirtyKey.OfSlot(slot), deadline);
         return;
       }
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       // Replicas that may overlap don't wait for one that a shutdown stops.
       var overlaps =
-          isShuttingDown(task) && isStartFirst(service) && !Jobs.isJob(service.service());
+          node.getStatus().getShuttingDown()
+              && isStartFirst(service)
+              && !Jobs.isJob(service.service());
       var desired =
           !overlaps && lineage.hasOneThatMayRun(state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
-      plan.create(successors.of(task, slot, service, desired, now).build());
-    }
-
-    private boolean isShuttingDown(Task task) {
-      var node = state.node(task.getNodeId());
-      return node != null && node.getStatus().getShuttingDown();
+      plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
     }
 
     private boolean isStartFirst(ServiceRevisions service) {

@@ -11,7 +11,6 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.Joiners;
 import dev.skein.manager.plan.schedule.Requirements;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
 import dev.skein.model.SharedNamespaces;
 import dev.skein.model.TaskStates;
@@ -29,13 +28,13 @@ import java.util.TreeSet;
 /// Keeps the tasks that share namespaces together. It replaces a joiner whose owner has gone, and
 /// an owner whose node no longer suits a joiner. Neither counts as a restart.
 public final class JoinerPlanner implements Planner {
-  private final Successors successors;
+  private final TaskFactory tasks;
 
   // The ids of the joiners' tasks that are to run. An index: it is derived from the state.
   private final Set<String> joiners = new TreeSet<>();
 
   public JoinerPlanner(TaskFactory tasks) {
-    this.successors = new Successors(tasks);
+    this.tasks = tasks;
   }
 
   @Override
@@ -58,8 +57,7 @@ public final class JoinerPlanner implements Planner {
       var slot = Slot.of(task);
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       if (Lineage.of(state, slot).filling().size() == 1) {
-        var revisions = new ServiceRevisions(service);
-        plan.create(successors.of(task, slot, revisions, TaskState.TASK_STATE_READY, now).build());
+        plan.create(tasks.successor(service, task, slot, TaskState.TASK_STATE_READY, now).build());
       }
     }
     return plan.build();

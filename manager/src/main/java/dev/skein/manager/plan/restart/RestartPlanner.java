@@ -24,7 +24,6 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -33,16 +32,10 @@ import org.jspecify.annotations.Nullable;
 /// Keeps each filled slot running. It replaces ended tasks by their restart policy and lost ones at
 /// once, starts a replacement when its time has come, and ends the older of two tasks once the
 /// newer one runs.
-public final class RestartPlanner implements Planner {
+public record RestartPlanner(TaskFactory tasks) implements Planner {
   /// How long a replacement waits, beyond the stop grace period, for its predecessor to stop. A
   /// worker that can't kill a task must not keep the slot empty forever. SwarmKit's value.
   public static final Duration PREDECESSOR_WAIT_MAX = Duration.ofMinutes(1);
-
-  private final Successors successors;
-
-  public RestartPlanner(TaskFactory tasks) {
-    this.successors = new Successors(tasks);
-  }
 
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
@@ -108,11 +101,10 @@ public final class RestartPlanner implements Planner {
       var lineage = lineages.of(slot);
       var filling = lineage.filling();
       for (var task : filling) {
-        var successor = successorOf(task, filling);
-        if (successor != null) {
-          lookAtPredecessor(task, successor, service);
-        } else {
+        if (task.getId().equals(filling.getLast().getId())) {
           lookAtLast(task, slot, lineage, service);
+        } else {
+          lookAtPredecessor(task, filling.getLast(), service);
         }
       }
     }
@@ -128,11 +120,6 @@ public final class RestartPlanner implements Planner {
         services.put(serviceId, known);
       }
       return known;
-    }
-
-    private @Nullable Task successorOf(Task task, List<Task> filling) {
-      var last = filling.getLast();
-      return last.getId().equals(task.getId()) ? null : last;
     }
 
     /// Ends a task that is being replaced start-first, once its successor runs or the task has
@@ -176,7 +163,7 @@ public final class RestartPlanner implements Planner {
           lineage.hasOneStoppingBeside(task, state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
-      plan.create(successors.of(task, slot, service, desired, now).build());
+      plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
     }
 
     private void replaceEnded(Task task, Slot slot, Lineage lineage, ServiceRevisions service) {
@@ -190,14 +177,10 @@ public final class RestartPlanner implements Planner {
           }
           plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
           var mayStart = delay.isZero() && !lineage.hasOneStoppingBeside(task, state);
+          var desired = mayStart ? TaskState.TASK_STATE_RUNNING : TaskState.TASK_STATE_READY;
           var replacement =
-              successors
-                  .of(
-                      task,
-                      slot,
-                      service,
-                      mayStart ? TaskState.TASK_STATE_RUNNING : TaskState.TASK_STATE_READY,
-                      now)
+              tasks
+                  .successor(service.service(), task, slot, desired, now)
                   .setRestarts(restarts)
                   .setRestartStreak(streak);
           if (!delay.isZero()) {

@@ -79,15 +79,10 @@ public sealed interface Constraint {
     }
   }
 
-  /// Normalizes a value for comparisons.
-  static String folded(String value) {
-    return LetterCase.lower(value);
-  }
-
   /// A constraint on a property that every node has.
   ///
   /// @param in whether the property must be one of the values, or else none of them
-  /// @param values folded
+  /// @param values in lower case
   record OnProperty(Property property, boolean in, List<String> values) implements Constraint {
     public OnProperty {
       values = List.copyOf(values);
@@ -95,14 +90,14 @@ public sealed interface Constraint {
 
     @Override
     public boolean isSatisfiedBy(Node node) {
-      return values.contains(folded(property.of(node))) == in;
+      return values.contains(LetterCase.lower(property.of(node))) == in;
     }
   }
 
   /// A constraint on a label of the node or of its engine.
   ///
   /// @param in whether the label must be one of the values, or else none of them
-  /// @param values folded
+  /// @param values in lower case
   record OnLabel(boolean ofEngine, String label, boolean in, List<String> values)
       implements Constraint {
     public OnLabel {
@@ -116,7 +111,7 @@ public sealed interface Constraint {
               ? node.getDescription().getEngine().getLabelsMap()
               : node.getSpec().getLabelsMap();
       var actual = labels.get(label);
-      return (actual != null && values.contains(folded(actual))) == in;
+      return (actual != null && values.contains(LetterCase.lower(actual))) == in;
     }
   }
 

@@ -157,7 +157,7 @@ final class ConstraintParser {
   }
 
   private static List<String> folded(List<Part> values) {
-    return values.stream().map(value -> Constraint.folded(value.text)).toList();
+    return values.stream().map(value -> LetterCase.lower(value.text)).toList();
   }
 
   private void checkRoles(List<Part> values) throws ConstraintException {

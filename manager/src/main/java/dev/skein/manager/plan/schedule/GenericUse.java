@@ -23,10 +23,7 @@ final class GenericUse {
   void account(List<GenericResource> had, int sign) {
     for (var resource : had) {
       if (resource.hasNamedResourceSpec()) {
-        names.merge(
-            resource.getNamedResourceSpec(),
-            sign,
-            (a, b) -> a + b == 0 ? null : Integer.valueOf(a + b));
+        NodeUse.add(names, resource.getNamedResourceSpec(), sign);
       } else {
         var discrete = resource.getDiscreteResourceSpec();
         counts.merge(

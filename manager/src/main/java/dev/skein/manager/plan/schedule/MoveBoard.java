@@ -40,13 +40,9 @@ public final class MoveBoard {
   /// Whether the scheduler would place a task like this one on the node, and leave it there.
   public boolean mayTake(Node node, Task task) {
     var revisions = revisions(task.getServiceId());
-    if (revisions == null || revisions.requirementsOf(task).refusalOf(node) != null) {
-      return false;
-    }
-    use(node.getId());
-    var asked = occupancy.requirementsOf(task, state);
-    return asked.refusalOf(node) == null
-        && occupancy.refusalOf(node, Occupancy.group(task), asked) == null;
+    return revisions != null
+        && revisions.requirementsOf(task).refusalOf(node) == null
+        && refusalOf(node, List.of(task)) == null;
   }
 
   /// Why the scheduler would not place all of these tasks on the node; null if it would.
@@ -94,10 +90,8 @@ public final class MoveBoard {
 
   /// Moves a task to another node.
   public void move(Task task, String fromNodeId, String toNodeId) {
-    use(fromNodeId);
-    use(toNodeId);
-    occupancy.giveBack(fromNodeId, task);
-    occupancy.take(toNodeId, task);
+    remove(task, fromNodeId);
+    add(task, toNodeId);
   }
 
   /// Adds a task that will come to a node while another like it stays where it is.

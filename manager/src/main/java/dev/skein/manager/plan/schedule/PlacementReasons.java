@@ -73,9 +73,7 @@ public final class PlacementReasons {
 
   private List<Node> candidates(Task task) {
     if (task.getNodeId().isEmpty()) {
-      var all = new ArrayList<Node>();
-      state.nodes().values().forEach(all::add);
-      return all;
+      return List.copyOf(state.nodes().values());
     }
     @Nullable Node own = state.node(task.getNodeId());
     return own == null ? List.of() : List.of(own);

@@ -5,7 +5,7 @@ package dev.skein.manager.plan.schedule;
 public enum Refusal {
   NOT_READY("not ready"),
   NOT_AVAILABLE("not available for new tasks"),
-  RUNTIME("cannot run"),
+  RUNTIME("runtime not available"),
   OUTDATED("skein is too old for the service"),
   VOLUME("volume missing"),
   SHARED_VOLUME("a shared volume is not"),
@@ -28,29 +28,15 @@ public enum Refusal {
 
   /// In a few words.
   public String text() {
-    return this == RUNTIME ? "runtime not available" : text;
+    return text;
   }
 
   /// Part of a sentence, for example `insufficient resources on 2 nodes`.
   String explain(int nodes, String runtime) {
     var count = nodes == 1 ? "1 node" : nodes + " nodes";
-    return switch (this) {
-      case NOT_READY, NOT_AVAILABLE -> count + " " + text;
-      case RUNTIME -> "runtime " + runtime + " not available on " + count;
-      case OUTDATED,
-          VOLUME,
-          SHARED_VOLUME,
-          RESOURCES,
-          CONSTRAINTS,
-          PLATFORM,
-          NETWORK,
-          SCTP,
-          PRIVILEGED,
-          HARDWARE,
-          HOST_PORT,
-          MAX_REPLICAS,
-          STARTING ->
-          text + " on " + count;
-    };
+    if (this == NOT_READY || this == NOT_AVAILABLE) {
+      return count + " " + text;
+    }
+    return (this == RUNTIME ? "runtime " + runtime + " not available" : text) + " on " + count;
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.update;
 
+import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Wait;
@@ -18,7 +19,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -51,9 +51,7 @@ final class RollingSlots {
     for (var task : state.tasksOfService(service.service().getId())) {
       slots.computeIfAbsent(Slot.of(task), slot -> new ArrayList<>(2)).add(task);
     }
-    for (Map.Entry<Slot, List<Task>> slot : slots.entrySet()) {
-      add(Lineage.of(slot.getValue()));
-    }
+    slots.values().forEach(tasks -> add(Lineage.of(tasks)));
     outOfDate.sort(
         Comparator.comparing(
             (Lineage lineage) -> TaskStates.isRunning(lineage.filling().getLast())));
@@ -180,12 +178,7 @@ final class RollingSlots {
   }
 
   private boolean isWatched(Rollout rollout) {
-    for (var task : replacements) {
-      if (!isThrough(task, rollout, rollout.monitor())) {
-        return false;
-      }
-    }
-    return true;
+    return replacements.stream().allMatch(task -> isThrough(task, rollout, rollout.monitor()));
   }
 
   private boolean isThrough(Task task, Rollout rollout, Duration afterRunning) {
@@ -223,10 +216,7 @@ final class RollingSlots {
   }
 
   private boolean endedEarly(Task task, Rollout rollout, Instant since) {
-    var status = task.getStatus().getState();
-    if (status != TaskState.TASK_STATE_FAILED
-        && status != TaskState.TASK_STATE_REJECTED
-        && status != TaskState.TASK_STATE_COMPLETE) {
+    if (!TaskStates.hasFailed(task) && !Jobs.isComplete(task)) {
       return false;
     }
     var policy = service.of(task).getTask().getRestartPolicy();

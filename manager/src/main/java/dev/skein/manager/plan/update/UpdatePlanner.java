@@ -43,15 +43,9 @@ import java.util.Set;
 ///
 /// It resumes a paused update when the status is cleared, as every user's update of the service
 /// does.
-public final class UpdatePlanner implements Planner {
+public record UpdatePlanner(TaskFactory tasks) implements Planner {
   /// Maximum slots of a service replaced per round.
   private static final int REPLACED_PER_ROUND = 1_000;
-
-  private final TaskFactory tasks;
-
-  public UpdatePlanner(TaskFactory tasks) {
-    this.tasks = tasks;
-  }
 
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {

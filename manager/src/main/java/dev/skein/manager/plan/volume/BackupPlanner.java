@@ -33,7 +33,7 @@ import java.util.HashSet;
 
 /// Begins the backups of volumes when they are due. The state keeps each replica's latest backup,
 /// so no time has two backups under any leader, and all missed times together have one.
-public final class BackupPlanner implements Planner {
+public record BackupPlanner(IdSource ids) implements Planner {
   /// How often a backup that has to wait is looked at.
   private static final Duration RETRY = Duration.ofSeconds(2);
 
@@ -42,12 +42,6 @@ public final class BackupPlanner implements Planner {
 
   /// Schedules leave room for so many jobs, which may be the restores of a lost node.
   private static final int JOBS_LEFT = 1_000;
-
-  private final IdSource ids;
-
-  public BackupPlanner(IdSource ids) {
-    this.ids = ids;
-  }
 
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {

@@ -22,7 +22,6 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.claim.ClaimPlanner;
-import dev.skein.manager.plan.restart.Successors;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
@@ -50,7 +49,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Runs before all planners that change jobs, tasks or claims, because it must decide on what is
 /// committed: claims follow a switch only when that is stored, and a job ends only when they are.
-public final class VolumeJobPlanner implements Planner {
+public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) implements Planner {
   /// How long a job waits for a node that is down, or for a disruption budget.
   public static final Duration PATIENCE = Duration.ofMinutes(10);
 
@@ -61,14 +60,6 @@ public final class VolumeJobPlanner implements Planner {
   private static final int FINISHING_PER_COPYING = 3;
 
   private static final String SPARED = "waiting for the missing replicas of service ";
-
-  private final Successors successors;
-  private final ClaimPlanner claims;
-
-  public VolumeJobPlanner(TaskFactory tasks, ClaimPlanner claims) {
-    this.successors = new Successors(tasks);
-    this.claims = claims;
-  }
 
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
@@ -179,10 +170,9 @@ public final class VolumeJobPlanner implements Planner {
         plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_DONE, now).build());
         return;
       }
-      if (!isTargetReady(job) || (needsSource(job) && !isReady(job.getSourceNodeId()))) {
-        return;
-      }
-      if (isSpared(job)) {
+      if (!isTargetReady(job)
+          || (needsSource(job) && !isReady(job.getSourceNodeId()))
+          || isSpared(job)) {
         return;
       }
       var group = group(job);
@@ -303,7 +293,10 @@ public final class VolumeJobPlanner implements Planner {
             .forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
         var service = revisions(last);
         if (isEmptied && Services.getsTasks(service.service())) {
-          plan.create(successors.of(last, slot, service, TaskState.TASK_STATE_READY, now).build());
+          plan.create(
+              factory
+                  .successor(service.service(), last, slot, TaskState.TASK_STATE_READY, now)
+                  .build());
         }
         isOver = true;
       }

@@ -31,10 +31,9 @@ public final class UpdateBench {
         var fleet = SimulatedFleet.join(cluster, workers);
         var client = cluster.leader().client()) {
       var spec = SimulatedFleet.service(NAME, replicas);
-      var rollout = Json.make(spec, "UpdateConfig");
-      rollout.addProperty("Parallelism", parallelism);
+      Json.set(spec, "UpdateConfig.Parallelism", parallelism);
       // Don't measure the monitoring time after the last task runs.
-      rollout.addProperty("Monitor", MS_NANOS);
+      Json.set(spec, "UpdateConfig.Monitor", MS_NANOS);
       client.post("/services/create", spec);
       LocalCluster.await(
           NAME + " does not run", 50, () -> LocalCluster.running(client, NAME) == replicas);

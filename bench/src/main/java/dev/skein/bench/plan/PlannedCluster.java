@@ -5,25 +5,16 @@ import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.model.RealTime;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
-import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
-import dev.skein.proto.v1.NodeStatus;
-import dev.skein.proto.v1.Platform;
-import dev.skein.proto.v1.ReplicatedMode;
-import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.ServiceMode;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.state.ChangeSets;
@@ -39,6 +30,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.function.ObjIntConsumer;
+import java.util.stream.Gatherers;
 
 /// A leader's state and its planners, on one thread. The simulated workers act at once; the clock
 /// advances with each round of planning.
@@ -67,7 +59,7 @@ final class PlannedCluster {
   PlannedCluster(int nodes, ObjIntConsumer<Node.Builder> equip) {
     var changes = new ArrayList<Change>();
     for (var i = 0; i < nodes; i++) {
-      var node = node(i).toBuilder();
+      var node = node(i);
       equip.accept(node, i);
       changes.add(ChangeSets.create(node.build()));
     }
@@ -75,25 +67,17 @@ final class PlannedCluster {
     settle();
   }
 
-  private Node node(int number) {
-    return Node.newBuilder()
-        .setId(ids.next())
-        .setRole(NodeRole.NODE_ROLE_WORKER)
-        .setSpec(
-            NodeSpec.newBuilder()
-                .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE)
-                .putLabels("zone", "zone-" + number % 10))
-        .setStatus(NodeStatus.newBuilder().setState(NodeState.NODE_STATE_READY))
-        .setDescription(
-            NodeDescription.newBuilder()
-                .setHostname("node-" + number)
-                .setPlatform(Platform.newBuilder().setOs("linux").setArchitecture("x86_64"))
-                .setResources(
-                    Resources.newBuilder()
-                        .setNanoCpus(64_000_000_000L)
-                        .setMemoryBytes(256_000_000_000L))
-                .addCapabilities(Capability.newBuilder().setName("process").setAvailable(true)))
-        .build();
+  private Node.Builder node(int number) {
+    var node = Node.newBuilder().setId(ids.next()).setRole(NodeRole.NODE_ROLE_WORKER);
+    node.getSpecBuilder()
+        .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE)
+        .putLabels("zone", "zone-" + number % 10);
+    node.getStatusBuilder().setState(NodeState.NODE_STATE_READY);
+    var machine = node.getDescriptionBuilder().setHostname("node-" + number);
+    machine.getPlatformBuilder().setOs("linux").setArchitecture("x86_64");
+    machine.getResourcesBuilder().setNanoCpus(64_000_000_000L).setMemoryBytes(256_000_000_000L);
+    machine.addCapabilitiesBuilder().setName("process").setAvailable(true);
+    return node;
   }
 
   private ControlCore newLeader() {
@@ -104,17 +88,11 @@ final class PlannedCluster {
   void createServices(int count, int replicas) {
     var specs = new ArrayList<ServiceSpec>();
     for (var i = 0; i < count; i++) {
-      var name = "service-" + services++;
-      var task = TaskSpec.newBuilder().setRuntime("process");
+      var spec = ServiceSpec.newBuilder().setName("service-" + services++);
+      var task = spec.getTaskTemplateBuilder().setRuntime("process");
       task.setRestartPolicy(RestartPolicy.newBuilder().setDelay(Times.proto(Duration.ZERO)));
       task.getResourcesBuilder().getReservationsBuilder().setNanoCpus(100_000_000L);
-      var spec =
-          ServiceSpec.newBuilder()
-              .setName(name)
-              .setTaskTemplate(task)
-              .setMode(
-                  ServiceMode.newBuilder()
-                      .setReplicated(ReplicatedMode.newBuilder().setReplicas(replicas)));
+      spec.getModeBuilder().getReplicatedBuilder().setReplicas(replicas);
       specs.add(spec.build());
     }
     create(specs);
@@ -135,11 +113,9 @@ final class PlannedCluster {
   }
 
   private void commitAll(List<Change> changes) {
-    for (var from = 0; from < changes.size(); from += CHANGES_PER_SET) {
-      commit(
-          ChangeSets.of(
-              now, changes.subList(from, Math.min(changes.size(), from + CHANGES_PER_SET))));
-    }
+    changes.stream()
+        .gather(Gatherers.windowFixed(CHANGES_PER_SET))
+        .forEach(part -> commit(ChangeSets.of(now, part)));
   }
 
   private void commit(ChangeSet set) {

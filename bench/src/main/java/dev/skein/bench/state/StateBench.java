@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
 
 /// Applies log entries to the state machine as the leader writes them: as serialized change sets,
 /// so that parsing counts. 100,000 tasks of 200 services on 1,000 nodes.
@@ -127,10 +128,7 @@ public final class StateBench {
 
   /// Reports every task once, in random order. Returns updates per second of CPU time.
   private double updateAll(TaskState state, int perSet, int setsPerEntry, int round) {
-    var order = new ArrayList<Integer>(TASKS);
-    for (var i = 0; i < TASKS; i++) {
-      order.add(i);
-    }
+    var order = new ArrayList<>(IntStream.range(0, TASKS).boxed().toList());
     Collections.shuffle(order, random);
     var entries = new ArrayList<List<byte[]>>();
     var entry = new ArrayList<byte[]>();

@@ -28,7 +28,7 @@ import java.util.concurrent.Executors;
 /// Arguments: seconds of each row of updates (3), seconds from the first pass's start to the
 /// second's (30), a package's `skein` (this checkout's), the peer's launcher (`bench/dockerd`).
 @RealTime
-public final class ApiBench {
+public record ApiBench(DevNode leader, String image, Duration length) {
   private static final int CLIENTS = 16;
   private static final int TIMED_CREATIONS = 50;
   private static final int SERVICES = 200;
@@ -44,16 +44,6 @@ public final class ApiBench {
           new Row("updates a second, one client", true, 1, 1.5),
           new Row("updates a second, 16 clients", true, 2, 4),
           new Row("list 200 services, ms", false, 2, 2));
-
-  private final DevNode leader;
-  private final String image;
-  private final Duration length;
-
-  private ApiBench(Contender swarm, Duration length) throws IOException {
-    this.leader = swarm.nodes().getFirst();
-    this.image = swarm.sandbox().image();
-    this.length = length;
-  }
 
   /// Prints each row with Skein's speed as a multiple of the peer's.
   public static void main(String[] args) throws Exception {
@@ -93,7 +83,7 @@ public final class ApiBench {
       throws Exception {
     try (var swarm = new Contender(launcher)) {
       swarm.start(3, 0);
-      var bench = new ApiBench(swarm, length);
+      var bench = new ApiBench(swarm.nodes().getFirst(), swarm.sandbox().image(), length);
       var begin = System.nanoTime();
       var first = bench.pass();
       Thread.sleep(pause.minusNanos(System.nanoTime() - begin));

@@ -3,8 +3,8 @@ package dev.skein.bench.swarm;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
-import dev.skein.model.RealTime;
 import dev.skein.host.process.IoRunnable;
+import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -102,8 +102,7 @@ record Deployer(String program, Contender swarm, Workstation workstation) {
 
   private static List<String> running(EngineClient client, Path project) throws IOException {
     var label = "com.docker.stack.namespace=" + project.getFileName();
-    var query = Query.of("/tasks").filters(Map.of("label", List.of(label)));
-    return client.list(query.toString()).asList().stream()
+    return client.list(Query.of("/tasks").filter("label", label)).asList().stream()
         .filter(task -> Json.text(task, "Status.State").equals("running"))
         .map(task -> Json.text(task, "ID"))
         .sorted()

@@ -24,22 +24,10 @@ import java.util.function.BiFunction;
 /// Arguments: parts (`speed,postgres,memory`), links (`free,gigabit`), megabytes (2000), files
 /// (1000000), rounds (3).
 @RealTime
-public final class MoveBench {
+public record MoveBench(Contender swarm, Movers movers, List<String> links, int rounds) {
   private static final int FILE_MEGABYTES = 50;
   private static final int FILES_PER_DIRECTORY = 1000;
   private static final Duration SAMPLE = Duration.ofMillis(200);
-
-  private final Contender swarm;
-  private final Movers movers;
-  private final List<String> links;
-  private final int rounds;
-
-  private MoveBench(Contender swarm, List<String> links, int rounds) throws IOException {
-    this.swarm = swarm;
-    this.links = links;
-    this.rounds = rounds;
-    movers = new Movers(swarm);
-  }
 
   /// Runs the chosen parts.
   public static void main(String[] args) throws Exception {
@@ -51,7 +39,7 @@ public final class MoveBench {
     Figures.machine();
     try (var swarm = new Contender(Path.of(LocalCluster.launcher()))) {
       swarm.start(1, 1);
-      var bench = new MoveBench(swarm, links, rounds);
+      var bench = new MoveBench(swarm, new Movers(swarm), links, rounds);
       // Also warms the daemons up.
       bench.fill("small", 1, FILE_MEGABYTES << 20);
       bench.memory("small", FILE_MEGABYTES + " MB");

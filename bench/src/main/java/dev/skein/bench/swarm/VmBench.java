@@ -238,10 +238,7 @@ public final class VmBench {
   }
 
   private List<JsonElement> running() throws IOException {
-    return api
-        .list(Query.of("/tasks").filters(Map.of("service", List.of("vm"))).toString())
-        .asList()
-        .stream()
+    return api.list(Query.of("/tasks").filter("service", "vm")).asList().stream()
         .filter(task -> Json.text(task, "Status.State").equals("running"))
         .toList();
   }

@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -61,15 +60,14 @@ final class Workstation {
   ///
   /// @throws IOException with its output if it fails
   void run(Path folder, Map<String, String> variables, List<String> command) throws IOException {
-    var all = new HashMap<>(environment);
-    all.putAll(variables);
     var log = directory.resolve("output");
     var builder =
         new ProcessBuilder(command)
             .directory(folder.toFile())
             .redirectErrorStream(true)
             .redirectOutput(log.toFile());
-    builder.environment().putAll(all);
+    builder.environment().putAll(environment);
+    builder.environment().putAll(variables);
     if (!Subprocess.of(builder.start()).await().succeeded()) {
       throw new IOException(String.join(" ", command) + " failed: " + Files.readString(log));
     }

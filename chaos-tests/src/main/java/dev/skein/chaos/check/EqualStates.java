@@ -25,19 +25,14 @@ public final class EqualStates {
     var wrong = new ArrayList<String>();
     for (var copy : copies) {
       var there = digests.computeIfAbsent(copy.index(), _ -> new HashMap<>());
-      there.values().stream()
-          .filter(digest -> !digest.equals(copy.digest()))
-          .findFirst()
-          .ifPresent(
-              digest ->
-                  wrong.add(
-                      "at index %d %s has %s, %s has %s"
-                          .formatted(
-                              copy.index(),
-                              copy.manager(),
-                              copy.digest(),
-                              new TreeSet<>(there.keySet()),
-                              digest)));
+      var other =
+          there.values().stream().filter(digest -> !digest.equals(copy.digest())).findFirst();
+      if (other.isPresent()) {
+        var seen = new TreeSet<>(there.keySet());
+        wrong.add(
+            "at index %d %s has %s, %s has %s"
+                .formatted(copy.index(), copy.manager(), copy.digest(), seen, other.get()));
+      }
       there.put(copy.manager(), copy.digest());
     }
     if (!wrong.isEmpty()) {

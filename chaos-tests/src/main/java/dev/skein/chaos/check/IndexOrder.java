@@ -46,7 +46,10 @@ public final class IndexOrder {
     }
     var violated = new ArrayList<Violated>();
     realTime(indexed).ifPresent(violated::add);
-    violated.addAll(objects(history));
+    for (var operations :
+        history.stream().collect(Collectors.groupingBy(Operation::key)).values()) {
+      object(operations).ifPresent(violated::add);
+    }
     if (!violated.isEmpty()) {
       var first = violated.getFirst();
       return new Violated(CHECK, first.what(), first.witness(), violated.size());
@@ -74,12 +77,6 @@ public final class IndexOrder {
       }
     }
     return Optional.empty();
-  }
-
-  /// The first violation of each object.
-  private static List<Violated> objects(List<Operation> history) {
-    var byKey = history.stream().collect(Collectors.groupingBy(Operation::key));
-    return byKey.values().stream().map(IndexOrder::object).flatMap(Optional::stream).toList();
   }
 
   /// Checks one object's operations in index order, each change before the reads at its index.

@@ -116,15 +116,14 @@ public final class Linearizability {
   }
 
   private static Operation unreturned(Operation operation) {
-    var tells = LinearSearch.isKnown(operation) && operation.kind().mutates();
-    var done = tells && operation.outcome() == Outcome.DONE;
+    var mayHaveChanged = operation.isAcknowledgedChange() || operation.isPossibleChange();
     return new Operation(
         operation.client(),
         operation.key(),
         operation.kind(),
         operation.content(),
         operation.expected(),
-        done || operation.isPossibleChange() ? Outcome.UNKNOWN : Outcome.NOT_DONE,
+        mayHaveChanged ? Outcome.UNKNOWN : Outcome.NOT_DONE,
         operation.reason(),
         operation.index(),
         operation.invokedNanos(),

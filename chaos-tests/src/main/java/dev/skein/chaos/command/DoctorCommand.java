@@ -54,14 +54,12 @@ final class DoctorCommand {
               var supported = new ArrayList<String>();
               var missing = new TreeMap<String, List<String>>();
               for (var fault : Catalogue.all()) {
-                fault
-                    .unsupported(cluster)
-                    .ifPresentOrElse(
-                        why ->
-                            missing
-                                .computeIfAbsent(why, key -> new ArrayList<>())
-                                .add(fault.name()),
-                        () -> supported.add(fault.name()));
+                var why = fault.unsupported(cluster);
+                if (why.isPresent()) {
+                  missing.computeIfAbsent(why.get(), _ -> new ArrayList<>()).add(fault.name());
+                } else {
+                  supported.add(fault.name());
+                }
               }
               context.println("  possible: " + String.join(", ", supported));
               missing.forEach(

@@ -119,8 +119,7 @@ final class ExerciseCommands {
                 throw new FailureException(
                     "an experiment or exercise is under way: skein chaos status");
               }
-              var given = arguments.get("seed", Long.class);
-              var seed = given == null ? context.now().toEpochMilli() % 1_000_000 : given;
+              var seed = arguments.number("seed", context.now().toEpochMilli() % 1_000_000);
               context.println("Preparing the cluster...");
               context.out().flush();
               requireHealthy(lab);

@@ -79,8 +79,7 @@ final class InjectCommand {
               machine,
               Catalogue.options(fault, options(arguments.texts("set"))),
               duration(arguments, "deadman", Duration.ofMinutes(2)),
-              new SplittableRandom(
-                  Optional.ofNullable(arguments.get("seed", Long.class)).orElse(0L)));
+              new SplittableRandom(arguments.number("seed", 0)));
       var lasts = duration(arguments, "for", Duration.ofSeconds(10));
       var injection = fault.inject(site);
       if (fault.lasting()) {

@@ -28,7 +28,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Commands that check, run and show experiments.
@@ -120,7 +119,7 @@ final class RunCommands {
     if (read == null) {
       return ExitCode.FAILURE;
     }
-    var experiment = read.withSeed(Optional.ofNullable(arguments.get("seed", Long.class)));
+    var experiment = read.withSeed(arguments.number("seed", read.seed()));
     var cluster = Labs.cluster(context, experiment.guard().requireLabel(), arguments.texts("via"));
     var members = Plan.members(cluster, context::nanoTime);
     var plan = Plan.of(experiment, members, fault -> fault.unsupported(cluster));
@@ -188,13 +187,11 @@ final class RunCommands {
     }
     context.out().print(Table.align(lines));
     for (var entry : plan.entries()) {
-      entry
-          .skipped()
-          .ifPresent(
-              why ->
-                  context.println(
-                      "step %d (%s) would be skipped: %s"
-                          .formatted(entry.number(), entry.step().fault().name(), why)));
+      if (entry.skipped().isPresent()) {
+        context.println(
+            "step %d (%s) would be skipped: %s"
+                .formatted(entry.number(), entry.step().fault().name(), entry.skipped().get()));
+      }
     }
     plan.refusals().forEach(context.err()::println);
   }

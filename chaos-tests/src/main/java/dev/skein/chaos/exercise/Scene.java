@@ -238,12 +238,9 @@ public final class Scene {
     if (!node.isEmpty()) {
       filters.put("node", List.of(node));
     }
-    var ids = new ArrayList<String>();
-    for (var task : lab.list(Query.of("/tasks").filters(filters).toString())) {
-      if (Json.text(task, "Status.State").equals("running")) {
-        ids.add(Json.text(task, "ID"));
-      }
-    }
-    return ids;
+    return lab.list(Query.of("/tasks").filters(filters).toString()).asList().stream()
+        .filter(task -> Json.text(task, "Status.State").equals("running"))
+        .map(task -> Json.text(task, "ID"))
+        .toList();
   }
 }

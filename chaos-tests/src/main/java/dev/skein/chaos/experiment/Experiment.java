@@ -5,7 +5,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 
 /// An experiment: the expected steady state, the faults to inject, when to abort, and the final
 /// checks. [ExperimentReader] reads it from YAML and validates it.
@@ -116,18 +115,10 @@ public record Experiment(
     public static final Guard DEFAULT = new Guard("chaos.allowed", false, Duration.ofMinutes(2));
   }
 
-  /// A copy with another seed, if one is given.
-  public Experiment withSeed(Optional<Long> other) {
+  /// A copy with another seed.
+  public Experiment withSeed(long other) {
     return new Experiment(
-        title,
-        other.orElse(seed),
-        workload,
-        steadyState,
-        method,
-        abort,
-        guard,
-        verify,
-        convergeWithin);
+        title, other, workload, steadyState, method, abort, guard, verify, convergeWithin);
   }
 
   /// The time from the start of the method until the last fault has ended.

@@ -97,11 +97,7 @@ final class Injector {
   private void run() {
     var step = entry.step();
     try {
-      if (sleep(step.at())) {
-        state = "not begun";
-        return;
-      }
-      var chosen = awaitTurn(step);
+      var chosen = sleep(step.at()) ? Optional.<Member>empty() : awaitTurn(step);
       if (chosen.isEmpty()) {
         state = "not begun";
         return;

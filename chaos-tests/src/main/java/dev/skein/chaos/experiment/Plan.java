@@ -6,12 +6,12 @@ import dev.skein.chaos.lab.Cluster;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
 
 /// What an experiment will do to a cluster, decided in advance.
 ///
@@ -169,16 +169,12 @@ public record Plan(List<Entry> entries, List<String> refusals) {
 
   /// Counts a named node once, even with several faults.
   private static long countOf(List<Entry> entries, List<Member> before) {
-    var targets =
-        entries.stream()
-            .map(
-                entry -> {
-                  var target = entry.step().target();
-                  return target.kind() == Target.Kind.NAMED
-                      ? target.word()
-                      : target.word() + " of step " + entry.number();
-                });
-    return Stream.concat(targets, before.stream().map(Member::name)).distinct().count();
+    var hurt = new HashSet<>(before.stream().map(Member::name).toList());
+    for (var entry : entries) {
+      var target = entry.step().target();
+      hurt.add(target + (target.kind() == Target.Kind.NAMED ? "" : " of step " + entry.number()));
+    }
+    return hurt.size();
   }
 
   /// Beginnings and ends of faults, by time. At equal times, ends come first.

@@ -4,7 +4,6 @@ import static dev.skein.chaos.experiment.ReportPage.text;
 
 import java.util.List;
 import java.util.Locale;
-import java.util.TreeSet;
 
 /// The chart of a report: lanes for faults, leaders and services that lack tasks, and the latency
 /// of writes, on one time axis. Pure.
@@ -96,9 +95,7 @@ final class ReportChart {
 
   private void leaders() {
     label("leader and term");
-    var names = new TreeSet<String>();
-    run.leaders().forEach(lead -> names.add(lead.node()));
-    var order = List.copyOf(names);
+    var order = run.leaders().stream().map(RunRecord.Lead::node).distinct().sorted().toList();
     for (var i = 0; i < run.leaders().size(); i++) {
       var lead = run.leaders().get(i);
       var to =

@@ -114,12 +114,8 @@ public final class FaultJob {
                 Long.toString(site.random().nextLong() >>> 1)));
     site.options().forEach((option, value) -> words.addAll(List.of("--set", option + "=" + value)));
     for (var other : site.others().stream().limit(NODES_MAX).toList()) {
-      words.addAll(
-          List.of(
-              "--other",
-              "%s,%s,%s"
-                  .formatted(
-                      other.name(), other.isManager() ? "manager" : "worker", other.address())));
+      var role = other.isManager() ? "manager" : "worker";
+      words.addAll(List.of("--other", String.join(",", other.name(), role, other.address())));
     }
     words.add(fault.name());
     return words;

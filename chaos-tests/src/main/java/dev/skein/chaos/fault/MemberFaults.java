@@ -42,27 +42,23 @@ final class MemberFaults {
   }
 
   private static Injection demote(Site site) throws IOException {
-    var deadman =
-        site.arm(
-            List.of(
-                site.cluster().command(site.member(), "node", "promote", site.member().name())));
-    setRole(site.cluster(), site.member(), "worker");
+    var node = site.member();
+    var deadman = site.arm(List.of(site.cluster().command(node, "node", "promote", node.name())));
+    setRole(site.cluster(), node, "worker");
     return () -> {
-      setRole(site.cluster(), site.member(), "manager");
+      setRole(site.cluster(), node, "manager");
       deadman.disarm();
     };
   }
 
   private static Injection drain(Site site) throws IOException {
-    var name = site.member().name();
-    var deadman =
-        site.arm(
-            List.of(
-                site.cluster()
-                    .command(site.member(), "node", "update", "--availability", "active", name)));
-    set(site.cluster(), site.member(), "Availability", "drain");
+    var node = site.member();
+    var undo =
+        site.cluster().command(node, "node", "update", "--availability", "active", node.name());
+    var deadman = site.arm(List.of(undo));
+    set(site.cluster(), node, "Availability", "drain");
     return () -> {
-      set(site.cluster(), site.member(), "Availability", "active");
+      set(site.cluster(), node, "Availability", "active");
       deadman.disarm();
     };
   }

@@ -5,11 +5,10 @@ import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.cli.client.TrialNetwork;
 import dev.skein.cli.format.Json;
+import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -153,10 +152,8 @@ final class OverlayFaults {
   }
 
   private static List<Path> namespaces(Path directory) throws IOException {
-    try (var files = Files.list(directory)) {
-      return files.filter(file -> file.toString().endsWith(".net")).toList();
-    } catch (NoSuchFileException e) {
-      return List.of();
-    }
+    return FileTree.list(directory).stream()
+        .filter(file -> file.toString().endsWith(".net"))
+        .toList();
   }
 }

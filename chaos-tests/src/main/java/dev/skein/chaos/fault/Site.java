@@ -102,17 +102,13 @@ public record Site(
     var file =
         ActiveFault.file(
             cluster, "%s-%d-%d".formatted(member.name(), now, COUNT.getAndIncrement()));
-    var made =
-        member instanceof Machine machine
-            ? Deadman.arm(
-                deadman,
-                undo,
-                machine.startEnvironment(),
-                machine.beside("chaos.log"),
-                inForce,
-                file)
-            : Deadman.arm(
-                deadman, undo, Map.of(), cluster.directory().resolve("chaos.log"), inForce, file);
+    var environment = Map.<String, String>of();
+    var log = cluster.directory().resolve("chaos.log");
+    if (member instanceof Machine machine) {
+      environment = machine.startEnvironment();
+      log = machine.beside("chaos.log");
+    }
+    var made = Deadman.arm(deadman, undo, environment, log, inForce, file);
     armed.set(made);
     return made;
   }

@@ -130,14 +130,9 @@ public record HostCluster(
     var command = new ArrayList<>(List.of(launcher, "--host", entry.endpoint().toString()));
     var tls = entry.tls();
     if (tls != null) {
-      command.addAll(
-          List.of(
-              "--tlscacert",
-              tls.ca().toAbsolutePath().toString(),
-              "--tlscert",
-              tls.cert().toAbsolutePath().toString(),
-              "--tlskey",
-              tls.key().toAbsolutePath().toString()));
+      command.addAll(List.of("--tlscacert", tls.ca().toAbsolutePath().toString()));
+      command.addAll(List.of("--tlscert", tls.cert().toAbsolutePath().toString()));
+      command.addAll(List.of("--tlskey", tls.key().toAbsolutePath().toString()));
     }
     command.addAll(List.of(words));
     return command;

@@ -49,9 +49,7 @@ public record Audit(List<Manager> managers, WorkloadSettings settings, LongSuppl
   }
 
   private Set<String> names() {
-    var names = new TreeSet<String>();
-    managers.forEach(manager -> names.add(manager.name()));
-    return names;
+    return new TreeSet<>(managers.stream().map(Manager::name).toList());
   }
 
   private Observer observer(Manager manager) {

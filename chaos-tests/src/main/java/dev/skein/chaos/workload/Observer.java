@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /// Reads the checkers' data from one manager. Each call opens its own connection. Thread-safe.
 ///
@@ -58,15 +59,12 @@ public record Observer(Manager manager, int answerSeconds, LongSupplier nanoTime
     try (var client = manager.client(answerSeconds)) {
       var nanos = nanoTime.getAsLong();
       var services = services(client, included);
-      Set<String> ids = new HashSet<>();
-      services.forEach(service -> ids.add(service.id()));
-      List<TaskView> tasks = new ArrayList<>();
-      for (var json : client.list("/tasks")) {
-        var task = task(json);
-        if (ids.contains(task.service())) {
-          tasks.add(task);
-        }
-      }
+      var ids = services.stream().map(ServiceView::id).collect(Collectors.toSet());
+      var tasks =
+          client.list("/tasks").asList().stream()
+              .map(Observer::task)
+              .filter(task -> ids.contains(task.service()))
+              .toList();
       return new ClusterSnapshot(nanos, services, tasks);
     }
   }

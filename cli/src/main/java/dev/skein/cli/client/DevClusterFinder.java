@@ -120,16 +120,14 @@ public final class DevClusterFinder {
 
   /// The directory of the user's local cluster; need not exist.
   public static Path root(Map<String, String> environment) {
-    String own = environment.get("SKEIN_DEV_ROOT");
-    if (own != null && !own.isEmpty()) {
+    String own = environment.getOrDefault("SKEIN_DEV_ROOT", "");
+    if (!own.isEmpty()) {
       return Path.of(own).toAbsolutePath();
     }
-    String data = environment.get("XDG_DATA_HOME");
-    Path base =
-        data != null && !data.isEmpty()
-            ? Path.of(data)
-            : Path.of(environment.getOrDefault("HOME", "/tmp"), ".local", "share");
-    return base.resolve("skein").resolve("dev");
+    String data = environment.getOrDefault("XDG_DATA_HOME", "");
+    return data.isEmpty()
+        ? Path.of(environment.getOrDefault("HOME", "/tmp"), ".local", "share", "skein", "dev")
+        : Path.of(data, "skein", "dev");
   }
 
   /// Whether this user's own daemon belongs to a swarm, running or not. Its socket is missing

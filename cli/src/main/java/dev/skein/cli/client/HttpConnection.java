@@ -10,6 +10,7 @@ import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
@@ -102,10 +103,7 @@ final class HttpConnection implements Closeable {
     head.append("\r\n");
     byte[] bytes = head.toString().getBytes(StandardCharsets.ISO_8859_1);
     if (json != null) {
-      byte[] both = new byte[bytes.length + json.length];
-      System.arraycopy(bytes, 0, both, 0, bytes.length);
-      System.arraycopy(json, 0, both, bytes.length, json.length);
-      bytes = both;
+      bytes = ByteBuffer.allocate(bytes.length + json.length).put(bytes).put(json).array();
     }
     out.write(bytes);
     out.flush();

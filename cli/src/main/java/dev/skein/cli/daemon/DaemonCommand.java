@@ -186,7 +186,7 @@ public final class DaemonCommand implements CommandProvider {
             || "1".equals(context.environment().get("SKEIN_ALLOW_EMULATION")),
         requireNonNullElse(
             arguments.get("transfer-port", Integer.class), TransferConfig.DEFAULT_PORT),
-        requireNonNullElse(arguments.get("transfer-rate", Long.class), 0L),
+        arguments.number("transfer-rate", 0),
         !arguments.is("no-remote-upgrade"),
         arguments.is("force-new-cluster"),
         programs(context));
@@ -200,10 +200,8 @@ public final class DaemonCommand implements CommandProvider {
   }
 
   private static DockerSocket.Mode dockerSocket(CommandContext context, Arguments arguments) {
-    var mode =
-        requireNonNullElse(
-            arguments.text("docker-socket"),
-            context.environment().getOrDefault("SKEIN_DOCKER_SOCKET", "auto"));
+    var fallback = context.environment().getOrDefault("SKEIN_DOCKER_SOCKET", "auto");
+    var mode = arguments.text("docker-socket", fallback);
     try {
       return DockerSocket.Mode.valueOf(mode.toUpperCase(Locale.ROOT));
     } catch (IllegalArgumentException e) {
@@ -327,13 +325,11 @@ public final class DaemonCommand implements CommandProvider {
   private static Map<String, String> labels(Arguments arguments) {
     var labels = new LinkedHashMap<String, String>();
     for (var label : arguments.texts("label")) {
-      var equals = label.indexOf('=');
-      if (equals == 0) {
+      if (label.startsWith("=")) {
         throw new UsageException("invalid --label \"" + label + "\": give KEY=VALUE");
       }
-      labels.put(
-          equals < 0 ? label : label.substring(0, equals),
-          equals < 0 ? "" : label.substring(equals + 1));
+      var parts = label.split("=", 2);
+      labels.put(parts[0], parts.length == 2 ? parts[1] : "");
     }
     return labels;
   }

@@ -56,8 +56,6 @@ record Background(Path directory) {
         throw new IOException("the process of " + directory + " does not end");
       }
     }
-    if (Files.exists(directory)) {
-      FileTree.delete(directory);
-    }
+    FileTree.delete(directory);
   }
 }

@@ -25,6 +25,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -299,12 +300,8 @@ public final class DevCluster {
         START_SECONDS,
         "not all nodes became ready; see: skein dev ps, and the logs below " + root,
         () -> {
-          var ready = 0;
-          for (var node : client.list("/nodes")) {
-            var status = node.getAsJsonObject().getAsJsonObject("Status");
-            ready += status.get("State").getAsString().equals("ready") ? 1 : 0;
-          }
-          return ready == nodes.size();
+          var states = client.names("/nodes", "Status.State").values();
+          return Collections.frequency(states, "ready") == nodes.size();
         });
   }
 

@@ -229,8 +229,7 @@ public final class DevCommands implements CommandProvider {
   }
 
   private static int count(Arguments arguments, String flag, long otherwise) {
-    var given = arguments.get(flag, Long.class);
-    return (int) Math.min(given == null ? otherwise : given, Integer.MAX_VALUE / 2);
+    return (int) Math.min(arguments.number(flag, otherwise), Integer.MAX_VALUE / 2);
   }
 
   private static Leaf ps() {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The demo: a service with three replicas, called through every node, then scaled. Prints its
 /// commands as a user would type them.
-final class DevDemo {
+record DevDemo(CommandContext context, DevCluster cluster) {
 
   static final int PORT = 8080;
 
@@ -24,14 +24,6 @@ final class DevDemo {
   private static final List<Integer> WEB_PORTS = List.of(80, 8080, 8000, 3000);
   private static final int SECONDS = 60;
   private static final int CALL_TIMEOUT_MS = 5_000;
-
-  private final CommandContext context;
-  private final DevCluster cluster;
-
-  DevDemo(CommandContext context, DevCluster cluster) {
-    this.context = context;
-    this.cluster = cluster;
-  }
 
   /// @param image what the service runs; null for processes of `skein whoami`
   void run(@Nullable String image) throws IOException {

@@ -68,13 +68,12 @@ public record DevNode(String name, String address, Path directory) {
   }
 
   public EngineClient client() {
-    return new EngineClient(new Endpoint.Unix(socket().toString()), null, ANSWER_SECONDS);
+    return new EngineClient(Endpoint.unix(socket()), null, ANSWER_SECONDS);
   }
 
   /// Its place in the Raft group; null if its daemon does not answer soon.
   @Nullable LabPulse pulse() {
-    try (var client =
-        new EngineClient(new Endpoint.Unix(socket().toString()), null, PULSE_SECONDS)) {
+    try (var client = new EngineClient(Endpoint.unix(socket()), null, PULSE_SECONDS)) {
       return client.get("/skein/v1/lab/pulse", LabPulse.getDefaultInstance());
     } catch (IOException e) {
       return null;
@@ -155,18 +154,9 @@ public record DevNode(String name, String address, Path directory) {
       Isolation.mount(this);
       new NodeContainerd(this).start();
     }
-    var command = new ArrayList<>(inside());
-    command.addAll(
-        List.of(
-            "setsid",
-            launcher,
-            "daemon",
-            "--socket",
-            socket().toString(),
-            "--data-root",
-            data().toString(),
-            "--hostname",
-            name));
+    var command = new ArrayList<>(inside("setsid", launcher, "daemon"));
+    command.addAll(List.of("--socket", socket().toString(), "--data-root", data().toString()));
+    command.addAll(List.of("--hostname", name));
     if (Files.exists(optionsFile())) {
       command.addAll(Files.readAllLines(optionsFile()));
     }

@@ -48,18 +48,14 @@ public final class Gateway {
     process(root).remove();
   }
 
-  private static Path table(Path root) {
-    return DevClusterFinder.portTable(root);
-  }
-
   /// Whether the gateway runs and has opened its first ports.
   static boolean isReady(Path root) throws IOException {
-    return process(root).runs() && Files.exists(table(root));
+    return process(root).runs() && Files.exists(DevClusterFinder.portTable(root));
   }
 
   /// A row for each published port: its place on the host, its service, and its state.
   static List<String> ports(Path root) throws IOException {
-    return Files.readAllLines(table(root));
+    return Files.readAllLines(DevClusterFinder.portTable(root));
   }
 
   /// Serves the cluster in a directory for as long as it exists.

@@ -12,7 +12,9 @@ import java.util.Optional;
 /// Turns a local cluster's nodes into separate machines, each with its own network namespace and
 /// disk. A bridge in one more namespace connects them, so the machine's own network stays untouched
 /// unless an [Uplink] leads there. A disk is an ext4 file system in a sparse file. Needs root.
-public final class Isolation {
+///
+/// @param hub the namespace that connects the nodes; its own address reaches all of them
+public record Isolation(String hub) {
 
   /// The prefix of the nodes' addresses without an [Uplink]; the node's number follows.
   public static final String NETWORK = "10.77.0.";
@@ -26,12 +28,6 @@ public final class Isolation {
   static final int ROUTER = 254;
 
   private static final String PREFIX = "skein-";
-
-  private final String id;
-
-  private Isolation(String id) {
-    this.id = id;
-  }
 
   /// The isolation of the cluster in a directory.
   public static Isolation of(Path root) {
@@ -64,14 +60,9 @@ public final class Isolation {
     return Files.exists(NAMESPACES.resolve(hub()));
   }
 
-  /// The namespace that connects the nodes; its own address reaches all of them.
-  public String hub() {
-    return id;
-  }
-
   /// Eight characters that tell the cluster from others.
   String tag() {
-    return id.substring(PREFIX.length());
+    return hub.substring(PREFIX.length());
   }
 
   /// The file for entering the hub namespace.
@@ -81,7 +72,7 @@ public final class Isolation {
 
   /// A node's network namespace.
   public String namespace(String node) {
-    return id + "-" + node;
+    return hub + "-" + node;
   }
 
   /// The command prefix that runs a program in a namespace.

@@ -75,9 +75,7 @@ record NodeContainerd(DevNode node) {
   void remove() throws IOException {
     if (Files.exists(config())) {
       process().remove();
-      if (Files.exists(state())) {
-        FileTree.delete(state());
-      }
+      FileTree.delete(state());
     }
   }
 }

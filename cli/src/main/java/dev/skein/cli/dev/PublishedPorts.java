@@ -225,14 +225,12 @@ final class PublishedPorts {
     if (!route.from.namespace().equals(Namespace.HOST)) {
       return List.of(new Place(Namespace.HOST, at));
     }
-    return runningNodes().stream()
-        .map(
-            node ->
-                route.onLoopback
-                    ? new Place(node.namespace(), at)
-                    : new Place(
-                        Namespace.HOST, new InetSocketAddress(node.address(), at.getPort())))
-        .toList();
+    var places = new ArrayList<Place>();
+    for (var node : runningNodes()) {
+      var own = new Place(Namespace.HOST, new InetSocketAddress(node.address(), at.getPort()));
+      places.add(route.onLoopback ? new Place(node.namespace(), at) : own);
+    }
+    return places;
   }
 
   private void show(List<Published> ports, Map<Route, String> failures) throws IOException {

@@ -32,10 +32,9 @@ public final class TaskProcesses {
   /// @param except the id of the task to skip
   public static List<Long> of(Path data, String except) throws IOException {
     var sessions = new HashSet<Long>();
-    if (!Files.isDirectory(data)) {
-      return List.of();
+    if (Files.isDirectory(data)) {
+      addSessions(data, except, sessions);
     }
-    addSessions(data, except, sessions);
     return sessions.isEmpty() ? List.of() : inSessions(sessions);
   }
 

@@ -66,7 +66,8 @@ record Uplink(Path root) {
   /// @return how the addresses of the cluster's subnet begin
   String create() throws IOException {
     Files.writeString(record(), "");
-    HOST.ip(List.of("link add %s type veth peer name host netns %s".formatted(link(), hub())));
+    var hub = isolation().hub();
+    HOST.ip(List.of("link add %s type veth peer name host netns %s".formatted(link(), hub)));
     HOST.disableIpv6(link());
     HOST.ip(List.of("link set " + link() + " up"));
     new Namespace(isolation().file()).ip(List.of("link set host up master " + Isolation.BRIDGE));
@@ -78,10 +79,6 @@ record Uplink(Path root) {
                 .formatted(network, Isolation.ROUTER, link())));
     repair();
     return network;
-  }
-
-  private String hub() {
-    return isolation().hub();
   }
 
   /// The kernel refuses a second route for a subnet, so clusters that start together get different

@@ -194,19 +194,9 @@ final class DiskConverter {
   /// The first bytes that a guest reads from a converted disk.
   byte[] head(Path converted) throws IOException {
     var head = scratch.file();
-    qemuImg.run(
-        "reading the partition table",
-        List.of(
-            "dd",
-            "-f",
-            "qcow2",
-            "-O",
-            "raw",
-            "bs=" + DiskFormat.HEAD_BYTES,
-            "count=1",
-            "if=" + converted,
-            "of=" + head),
-        _ -> {});
+    var dd = new ArrayList<>(List.of("dd", "-f", "qcow2", "-O", "raw"));
+    dd.addAll(List.of("bs=" + DiskFormat.HEAD_BYTES, "count=1", "if=" + converted, "of=" + head));
+    qemuImg.run("reading the partition table", dd, _ -> {});
     return Slice.of("", head).read(0, DiskFormat.HEAD_BYTES);
   }
 }

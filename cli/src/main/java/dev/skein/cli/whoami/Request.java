@@ -86,10 +86,8 @@ record Request(
   private static Map<String, String> query(String text) {
     Map<String, String> query = new LinkedHashMap<>();
     for (String pair : text.split("&", -1)) {
-      int equals = pair.indexOf('=');
-      query.put(
-          equals < 0 ? pair : pair.substring(0, equals),
-          equals < 0 ? "" : pair.substring(equals + 1));
+      String[] parts = pair.split("=", 2);
+      query.put(parts[0], parts.length == 2 ? parts[1] : "");
     }
     return query;
   }

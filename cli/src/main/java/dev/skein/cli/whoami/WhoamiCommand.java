@@ -133,10 +133,8 @@ public final class WhoamiCommand {
     if (port == null) {
       port = fromEnvironment(context.environment().get("PORT"));
     }
-    String host = arguments.text("address");
-    if (host == null) {
-      host = context.environment().getOrDefault("SKEIN_ADDR", "0.0.0.0");
-    }
+    String fallback = context.environment().getOrDefault("SKEIN_ADDR", "0.0.0.0");
+    String host = arguments.text("address", fallback);
     return new InetSocketAddress(InetAddress.getByName(host), port);
   }
 

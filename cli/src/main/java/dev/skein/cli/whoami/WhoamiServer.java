@@ -354,28 +354,17 @@ public final class WhoamiServer implements Closeable {
     private void respond(int status, String type, String body, boolean head, OutputStream out)
         throws IOException {
       keepAlive = keepAlive && !draining;
-      byte[] content = body.getBytes(StandardCharsets.UTF_8);
-      byte[] start =
-          ("HTTP/1.1 "
-                  + status
-                  + switch (status) {
-                    case 200 -> " OK";
-                    case 503 -> " Service Unavailable";
-                    default -> " Bad Request";
-                  }
-                  + "\r\nContent-Type: "
-                  + type
-                  + "; charset=utf-8\r\nContent-Length: "
-                  + content.length
-                  + "\r\nConnection: "
-                  + (keepAlive ? "keep-alive" : "close")
-                  + "\r\n\r\n")
-              .getBytes(StandardCharsets.ISO_8859_1);
-      byte[] whole = Arrays.copyOf(start, start.length + (head ? 0 : content.length));
-      if (!head) {
-        System.arraycopy(content, 0, whole, start.length, content.length);
-      }
-      out.write(whole);
+      int length = body.getBytes(StandardCharsets.UTF_8).length;
+      String reason =
+          switch (status) {
+            case 200 -> "OK";
+            case 503 -> "Service Unavailable";
+            default -> "Bad Request";
+          };
+      String start = "HTTP/1.1 " + status + " " + reason + "\r\nContent-Type: " + type;
+      start += "; charset=utf-8\r\nContent-Length: " + length;
+      start += "\r\nConnection: " + (keepAlive ? "keep-alive" : "close") + "\r\n\r\n";
+      out.write((head ? start : start + body).getBytes(StandardCharsets.UTF_8));
       out.flush();
     }
   }

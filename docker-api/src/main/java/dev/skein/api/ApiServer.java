@@ -11,6 +11,7 @@ import dev.skein.api.http.WarmUp;
 import dev.skein.api.login.Allowance;
 import dev.skein.api.login.Authenticator;
 import dev.skein.api.login.Sessions;
+import dev.skein.api.operation.Access;
 import dev.skein.api.operation.Entrance;
 import dev.skein.api.operation.Gateway;
 import dev.skein.api.page.Dashboard;
@@ -70,7 +71,7 @@ public final class ApiServer implements AutoCloseable {
       http.listenUnix(config.socket());
       tlsAddress = config.tls() == null ? null : http.listenTls(config.tls());
       if (config.metrics() != null) {
-        var checks = new MonitorRoutes(monitor).operations();
+        var checks = new MonitorRoutes(monitor).operations(Access.OPEN);
         var routes = new Gateway(node, monitor, clock).routes(checks);
         monitoring = new HttpServer(ApiLimits.MONITORING, new Router(routes), Map.of());
         monitoring.listenPlain(config.metrics());

@@ -66,7 +66,10 @@ public record Request(
     if (body.isEmpty()) {
       return new JsonObject();
     }
-    try (var reader = new JsonReader(new StringReader(text(body)))) {
+    if (!body.isValidUtf8()) {
+      throw badRequest("invalid JSON: the body is not UTF-8");
+    }
+    try (var reader = new JsonReader(new StringReader(body.toStringUtf8()))) {
       reader.setStrictness(Strictness.STRICT);
       reader.setNestingLimit(MAX_NESTING);
       JsonElement json = JsonParser.parseReader(reader);
@@ -80,13 +83,6 @@ public record Request(
     } catch (IOException | JsonParseException | IllegalStateException e) {
       throw badRequest("invalid JSON: " + problem(e));
     }
-  }
-
-  private static String text(ByteString body) {
-    if (!body.isValidUtf8()) {
-      throw badRequest("invalid JSON: the body is not UTF-8");
-    }
-    return body.toStringUtf8();
   }
 
   /// Keeps only the position from the parser's message, which is meant for programmers.

@@ -7,9 +7,9 @@ import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ExecConfig;
 import java.util.Arrays;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Fields of Docker's API that Skein doesn't support yet, so that refusals can tell them from
@@ -55,8 +55,7 @@ final class DockerFields {
   }
 
   private static Set<String> lower(String... names) {
-    return Set.of(
-        Arrays.stream(names).map(name -> name.toLowerCase(Locale.ROOT)).toArray(String[]::new));
+    return Arrays.stream(names).map(LetterCase::lower).collect(Collectors.toSet());
   }
 
   /// Whether the message describes a node's container or a command in it. Docker has many more

@@ -4,6 +4,7 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumDescriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Options;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -130,7 +131,8 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
   }
 
   private static EnumShape compute(EnumDescriptor descriptor) {
-    var prefix = upperSnake(descriptor.getName()) + "_";
+    var snakeCase = descriptor.getName().replaceAll("\\B(?=[A-Z])", "_");
+    var prefix = snakeCase.toUpperCase(Locale.ROOT) + "_";
     var texts = new LinkedHashMap<EnumValueDescriptor, String>();
     var values = new LinkedHashMap<String, EnumValueDescriptor>();
     for (var value : descriptor.getValues()) {
@@ -140,26 +142,11 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
       var explicit = value.getOptions().getExtension(Options.jsonValue);
       var text =
           explicit.isEmpty()
-              ? value
-                  .getName()
-                  .substring(prefix.length())
-                  .toLowerCase(Locale.ROOT)
-                  .replace('_', '-')
+              ? LetterCase.lower(value.getName().substring(prefix.length())).replace('_', '-')
               : explicit;
       texts.put(value, text);
       values.put(text, value);
     }
     return new EnumShape(Map.copyOf(texts), values);
-  }
-
-  private static String upperSnake(String camel) {
-    var snake = new StringBuilder();
-    for (var i = 0; i < camel.length(); i++) {
-      if (i > 0 && Character.isUpperCase(camel.charAt(i))) {
-        snake.append('_');
-      }
-      snake.append(Character.toUpperCase(camel.charAt(i)));
-    }
-    return snake.toString();
   }
 }

@@ -23,7 +23,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The reading half of {@link ProtoJson}: strict, with the offending field's path in errors.
-final class ProtoJsonReader {
+///
+/// @param ignoresUnknown see {@link ProtoJson#fromJson}
+/// @param isAnswer see {@link ProtoJson#fromAnswer}
+record ProtoJsonReader(boolean ignoresUnknown, boolean isAnswer) {
   /// No 64-bit integer has more digits; parsing longer ones would take quadratic time.
   private static final Pattern INTEGER = Pattern.compile("-?[0-9]{1,20}");
 
@@ -31,16 +34,6 @@ final class ProtoJsonReader {
 
   /// Protobuf reserves this field number, so no message has it.
   private static final int UNKNOWN_FIELD = 19_000;
-
-  private final boolean ignoresUnknown;
-  private final boolean isAnswer;
-
-  /// @param ignoresUnknown see {@link ProtoJson#fromJson}
-  /// @param isAnswer see {@link ProtoJson#fromAnswer}
-  ProtoJsonReader(boolean ignoresUnknown, boolean isAnswer) {
-    this.ignoresUnknown = ignoresUnknown;
-    this.isAnswer = isAnswer;
-  }
 
   void read(JsonObject json, Message.Builder builder, String path) {
     var shape = MessageShape.of(builder.getDescriptorForType());

@@ -22,7 +22,7 @@ import io.grpc.StatusException;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashSet;
-import java.util.Set;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /// `/services/{id}/logs` and `/tasks/{id}/logs`, in Docker's frames: a byte for the stream, three
@@ -100,7 +100,10 @@ public record LogStream(ControlClient control, ObjectKind kind) {
                 warnings.add(part.getWarning());
               }
             }
-            writeWarnings(sink, warnings);
+            if (!warnings.isEmpty()) {
+              var all = String.join("; ", warnings);
+              sink.write(frame(SYSTEM_ERROR, "incomplete log stream: " + all));
+            }
           } catch (StatusException e) {
             // The status line is sent, so report the error in the stream.
             sink.write(frame(SYSTEM_ERROR, Failures.message(e.getStatus())));
@@ -122,12 +125,6 @@ public record LogStream(ControlClient control, ObjectKind kind) {
     return spec.getContainerSpec().getTty();
   }
 
-  private static void writeWarnings(Response.Sink sink, Set<String> warnings) throws Exception {
-    if (!warnings.isEmpty()) {
-      sink.write(frame(SYSTEM_ERROR, "incomplete log stream: " + String.join("; ", warnings)));
-    }
-  }
-
   /// The media type that a client of this version expects.
   ///
   /// @param framed false for the output of a terminal
@@ -145,10 +142,7 @@ public record LogStream(ControlClient control, ObjectKind kind) {
     if (!options.getStdout() && !options.getStderr()) {
       throw badRequest("Bad parameters: you must choose at least one stream");
     }
-    var since = request.time("since");
-    if (since != null) {
-      options.setSince(since);
-    }
+    Optional.ofNullable(request.time("since")).ifPresent(options::setSince);
     var until = request.time("until");
     // Docker's clients send 0 for "no end".
     if (until != null && !until.equals(Timestamp.getDefaultInstance())) {

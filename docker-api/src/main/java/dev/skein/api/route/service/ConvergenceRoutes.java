@@ -12,6 +12,7 @@ import dev.skein.proto.v1.ServiceConvergence;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /// `/skein/v1/services/{id}/convergence`. It answers 501 while the leader is too old.
 public record ConvergenceRoutes(ControlClient control) {
@@ -30,10 +31,7 @@ public record ConvergenceRoutes(ControlClient control) {
     if (observedMs != null) {
       asked.setObserved(Times.proto(Duration.ofMillis(observedMs)));
     }
-    var afterRun = request.count("afterRun");
-    if (afterRun != null) {
-      asked.setAfterRun(afterRun);
-    }
+    Optional.ofNullable(request.count("afterRun")).ifPresent(asked::setAfterRun);
     return control.call().getConvergence(asked.setRollback(request.flag("rollback")).build());
   }
 }

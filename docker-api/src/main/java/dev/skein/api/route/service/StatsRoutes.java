@@ -36,22 +36,15 @@ public record StatsRoutes(ControlClient control) {
 
   private UsageHistory usage(ApiRequest<?> request) throws StatusException {
     var asked = UsageQuery.newBuilder().setRangeSeconds(rangeSeconds(request));
-    var named = 0;
-    for (var service : request.values("service")) {
-      asked.setService(service);
-      named++;
-    }
-    for (var stack : request.values("stack")) {
-      asked.setStack(stack);
-      named++;
-    }
-    for (var node : request.values("node")) {
-      asked.setNode(node);
-      named++;
-    }
-    if (named > 1) {
+    var services = request.values("service");
+    var stacks = request.values("stack");
+    var nodes = request.values("node");
+    if (services.size() + stacks.size() + nodes.size() > 1) {
       throw ApiException.badRequest("name only one service, stack or node");
     }
+    services.forEach(asked::setService);
+    stacks.forEach(asked::setStack);
+    nodes.forEach(asked::setNode);
     return control.call(UsageRecordsGrpc::newBlockingV2Stub).read(asked.build());
   }
 

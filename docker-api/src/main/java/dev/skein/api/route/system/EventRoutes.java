@@ -28,6 +28,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.function.Predicate;
@@ -53,13 +54,9 @@ public record EventRoutes(ControlClient control, LocalNode node, InstantSource c
   private Response.Body stream(ApiRequest<?> request) throws StatusException, InterruptedException {
     var events = EventsRequest.newBuilder().addAllFilters(request.filters());
     var since = request.time("since");
-    if (since != null) {
-      events.setSince(since);
-    }
     var until = request.time("until");
-    if (until != null) {
-      events.setUntil(until);
-    }
+    Optional.ofNullable(since).ifPresent(events::setSince);
+    Optional.ofNullable(until).ifPresent(events::setUntil);
     var afterIndex = request.query("afterIndex");
     if (afterIndex != null) {
       if (!INDEX.matcher(afterIndex).matches()) {

@@ -76,15 +76,11 @@ public record LabRoutes(@Nullable String socket, LocalNode node, Monitor monitor
     return LabOutput.newBuilder().setText(ask(call.build(), COMMAND_WITHIN).getText()).build();
   }
 
-  private String requireSocket() {
+  private LabReply ask(LabCall call, Duration within) throws InterruptedException {
     if (socket == null) {
       throw ApiException.notFound("only a local cluster has a lab; start one: skein dev up");
     }
-    return socket;
-  }
-
-  private LabReply ask(LabCall call, Duration within) throws InterruptedException {
-    var gateway = UnixDomainSocketAddress.of(requireSocket());
+    var gateway = UnixDomainSocketAddress.of(socket);
     var request = Thread.currentThread();
     var replied = new CompletableFuture<LabReply>();
     var talk = Thread.startVirtualThread(() -> talk(gateway, call, replied, request));

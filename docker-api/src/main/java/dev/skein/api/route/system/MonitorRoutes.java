@@ -21,12 +21,7 @@ public record MonitorRoutes(Monitor monitor) {
   private static final Map<String, String> PROMETHEUS_TEXT =
       Map.of("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
 
-  /// For the listener of monitoring. They change nothing and show no secret.
-  public List<Operation<?, ?>> operations() {
-    return operations(OPEN);
-  }
-
-  /// With an access for the metrics, which name all services.
+  /// They change nothing and show no secret, but the metrics name all services.
   public List<Operation<?, ?>> operations(Access metrics) {
     var text = Reply.bytes("text/plain");
     return List.of(

@@ -88,9 +88,8 @@ public record SkeinRoutes(
 
   /// A brief one has only failures and warnings, because each node passes some twenty checks.
   private Diagnosis diagnosis(ApiRequest<?> request) {
-    var isBrief = request.flag("brief");
     var all = node.support().diagnose();
-    if (!isBrief) {
+    if (!request.flag("brief")) {
       return all;
     }
     var brief = Diagnosis.newBuilder().setPassedCount(0);

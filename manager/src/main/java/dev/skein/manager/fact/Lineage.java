@@ -1,5 +1,6 @@
 package dev.skein.manager.fact;
 
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Task;
@@ -114,6 +115,10 @@ public record Lineage(List<Task> tasks, long iteration) {
 
   /// Whether the task's node is down or gone.
   public static boolean isLost(Task task, ClusterState state) {
-    return !task.getNodeId().isEmpty() && VolumeJobs.isLost(state, task.getNodeId());
+    if (task.getNodeId().isEmpty()) {
+      return false;
+    }
+    var node = state.node(task.getNodeId());
+    return node == null || NodeStates.isDown(node);
   }
 }

@@ -18,13 +18,7 @@ public final class CommandWords {
     char quote = 0;
     for (int i = 0; i < text.length(); i++) {
       char c = text.charAt(i);
-      if (quote == '\'') {
-        if (c == quote) {
-          quote = 0;
-        } else {
-          word.append(c);
-        }
-      } else if (c == '\\' && i + 1 < text.length()) {
+      if (c == '\\' && quote != '\'' && i + 1 < text.length()) {
         char next = text.charAt(++i);
         // Between double quotes, a backslash escapes only characters with a special meaning.
         if (quote == '"' && next != '"' && next != '\\' && next != '$' && next != '`') {
@@ -32,7 +26,7 @@ public final class CommandWords {
         }
         word.append(next);
         inWord = true;
-      } else if (quote == '"') {
+      } else if (quote != 0) {
         if (c == quote) {
           quote = 0;
         } else {

@@ -1,6 +1,6 @@
 package dev.skein.model;
 
-import static dev.skein.model.Mounts.require;
+import static dev.skein.model.InputChecks.require;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;

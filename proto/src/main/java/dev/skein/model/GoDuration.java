@@ -1,5 +1,7 @@
 package dev.skein.model;
 
+import static dev.skein.model.InputChecks.require;
+
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -27,12 +29,8 @@ public final class GoDuration {
     if (text.equals("0")) {
       return 0;
     }
-    if (text.startsWith("-")) {
-      throw new IllegalArgumentException("duration must not be negative: \"" + text + "\"");
-    }
-    if (text.isEmpty()) {
-      throw new IllegalArgumentException("invalid duration \"\": use for example 1m30s or 500ms");
-    }
+    require(!text.startsWith("-"), "duration must not be negative: \"" + text + "\"");
+    require(!text.isEmpty(), "invalid duration \"\": use for example 1m30s or 500ms");
     var parts = new ArrayList<Part>();
     for (var part = PART.matcher(text); part.find(); ) {
       BigDecimal amount = amount(part.group(1), text);

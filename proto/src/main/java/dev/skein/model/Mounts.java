@@ -1,5 +1,7 @@
 package dev.skein.model;
 
+import static dev.skein.model.InputChecks.require;
+
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import java.nio.file.Path;
@@ -192,11 +194,5 @@ public final class Mounts {
 
   private static boolean isText(String text) {
     return text.length() <= PATH_CHARS_MAX && text.indexOf(0) < 0;
-  }
-
-  static void require(boolean holds, String otherwise) {
-    if (!holds) {
-      throw new IllegalArgumentException(otherwise);
-    }
   }
 }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.util.Arrays;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -50,12 +51,8 @@ public record Proxies(Map<String, String> environment) {
     if (host.equals("localhost") || isWithin("127.0.0.0/8", host) || isWithin("::1/128", host)) {
       return true;
     }
-    for (var rule : value("NO_PROXY").toLowerCase(Locale.ROOT).split(",", -1)) {
-      if (matches(rule.strip(), host, port)) {
-        return true;
-      }
-    }
-    return false;
+    var rules = value("NO_PROXY").toLowerCase(Locale.ROOT).split(",", -1);
+    return Arrays.stream(rules).anyMatch(rule -> matches(rule.strip(), host, port));
   }
 
   private static boolean matches(String rule, String host, int port) {

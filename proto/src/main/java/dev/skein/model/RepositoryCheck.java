@@ -1,5 +1,6 @@
 package dev.skein.model;
 
+import static dev.skein.model.InputChecks.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
@@ -96,12 +97,6 @@ public final class RepositoryCheck {
       return TextFile.read(keys.newInput(), "the keys secret");
     } catch (IOException e) {
       throw new IllegalArgumentException(e.getMessage(), e);
-    }
-  }
-
-  private static void require(boolean holds, String message) {
-    if (!holds) {
-      throw new IllegalArgumentException(message);
     }
   }
 }

@@ -1,5 +1,7 @@
 package dev.skein.model;
 
+import static dev.skein.model.InputChecks.require;
+
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
 import java.net.IDN;
@@ -69,9 +71,7 @@ public final class RouteCheck {
   static String path(String written) {
     var path = written.startsWith("/") ? written : "/" + written;
     path = path.endsWith("/") ? path.substring(0, path.length() - 1) : path;
-    if (path.length() > PATH_MAX) {
-      throw new IllegalArgumentException("the path has more than " + PATH_MAX + " characters");
-    }
+    require(path.length() <= PATH_MAX, "the path has more than " + PATH_MAX + " characters");
     var segments = path.split("/", -1);
     for (var i = 1; i < segments.length; i++) {
       if (!SEGMENT.matcher(segments[i]).matches()) {
@@ -128,12 +128,6 @@ public final class RouteCheck {
         tls != RouteTls.ROUTE_TLS_PASSTHROUGH || rest.build().equals(plain.build()),
         "with tls=passthrough the nodes see no HTTP: such a route has no path, and no options but"
             + " allow, max-rate and idle-timeout");
-  }
-
-  private static void require(boolean holds, String otherwise) {
-    if (!holds) {
-      throw new IllegalArgumentException(otherwise);
-    }
   }
 
   private static IllegalArgumentException invalid(String what, String written, String advice) {

@@ -1,5 +1,7 @@
 package dev.skein.model;
 
+import static dev.skein.model.InputChecks.require;
+
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
 import java.time.Duration;
@@ -80,14 +82,12 @@ public final class RouteText {
     }
     var colon = text.lastIndexOf(':');
     var slash = text.indexOf('/');
-    if (slash >= 0 && text.lastIndexOf(':', slash) >= 0) {
-      throw new IllegalArgumentException("the port comes last: write HOST/PATH:PORT");
-    }
-    if (TWO_PORTS.matcher(text).matches()) {
-      throw new IllegalArgumentException(
-          "a route has one port, the one that the tasks listen on: clients use the cluster's"
-              + " --http-port and --https-port");
-    }
+    require(
+        slash < 0 || text.lastIndexOf(':', slash) < 0, "the port comes last: write HOST/PATH:PORT");
+    require(
+        !TWO_PORTS.matcher(text).matches(),
+        "a route has one port, the one that the tasks listen on: clients use the cluster's"
+            + " --http-port and --https-port");
     var end = colon < 0 ? text.length() : colon;
     options.add(Map.entry("host", text.substring(0, slash < 0 ? end : slash)));
     if (slash >= 0) {
@@ -114,18 +114,15 @@ public final class RouteText {
       if (!SWITCHES.contains(key) && !SETTINGS.contains(key)) {
         throw unknown(key);
       }
-      if (!seen.add(key) && !key.equals("allow")) {
-        throw new IllegalArgumentException(key + " is given twice");
-      }
+      require(seen.add(key) || key.equals("allow"), key + " is given twice");
       if (option.getValue().isEmpty() && SETTINGS.contains(key) && !key.equals("host")) {
         throw new IllegalArgumentException(key + " needs a value: write " + key + "=VALUE");
       }
       set(route, key, option.getValue());
     }
-    if (route.getHost().isEmpty()) {
-      throw new IllegalArgumentException(
-          "the host is missing: write HOST[/PATH]:PORT, as in shop.example.com:8080");
-    }
+    require(
+        !route.getHost().isEmpty(),
+        "the host is missing: write HOST[/PATH]:PORT, as in shop.example.com:8080");
     if (seen.contains("certificate") && !seen.contains("tls")) {
       route.setTls(RouteTls.ROUTE_TLS_SECRET);
     }

@@ -1,5 +1,7 @@
 package dev.skein.template;
 
+import static dev.skein.model.InputChecks.require;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
@@ -242,11 +244,5 @@ record Call(Evaluation run, List<JsonElement> arguments) {
     run.checkLength(text.length());
     run.spend(4L * Evaluation.STEP + text.length());
     return new JsonPrimitive(text);
-  }
-
-  private static void require(boolean condition, String problem) {
-    if (!condition) {
-      throw new IllegalArgumentException(problem);
-    }
   }
 }

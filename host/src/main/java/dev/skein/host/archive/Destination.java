@@ -1,5 +1,7 @@
 package dev.skein.host.archive;
 
+import static dev.skein.model.InputChecks.require;
+
 import dev.skein.host.file.PinnedFile;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -19,11 +21,11 @@ record Destination(List<String> top, String source) {
     var at = tree.resolve(path, true);
     var type = type(tree, at);
     var name = String.join("", ConfinedTree.names(source));
-    Unpacker.require(!name.equals(".."), "the source's name is ..");
+    require(!name.equals(".."), "the source's name is ..");
     if (type == PinnedFile.Type.DIRECTORY) {
       return new Destination(name.isEmpty() ? at : joined(at, List.of(name)), name);
     }
-    Unpacker.require(
+    require(
         type == null || (type == PinnedFile.Type.REGULAR && !isDirectory),
         isDirectory ? "cannot copy a directory to the file " + path : path + " is no regular file");
     var mayBeMade = !source.isEmpty() && (isDirectory || !path.matches(".*/\\.?"));
@@ -37,7 +39,7 @@ record Destination(List<String> top, String source) {
   /// The names from the root to an entry, whose name has no `..`.
   List<String> place(String entry) {
     var names = ConfinedTree.names(entry);
-    Unpacker.require(
+    require(
         source.isEmpty() || names.indexOf(source) == 0,
         "the archive's entry " + entry + " is not part of " + source);
     return joined(top, names.subList(source.isEmpty() ? 0 : 1, names.size()));

@@ -1,5 +1,7 @@
 package dev.skein.host.archive;
 
+import static dev.skein.model.InputChecks.require;
+
 import dev.skein.host.file.PinnedFile;
 import java.io.BufferedInputStream;
 import java.io.FilterInputStream;
@@ -133,12 +135,6 @@ public final class Unpacker {
       throw new IllegalArgumentException("invalid tar archive: " + e.getMessage(), e);
     } finally {
       limited.left = Long.MAX_VALUE;
-    }
-  }
-
-  static void require(boolean condition, String refusal) {
-    if (!condition) {
-      throw new IllegalArgumentException(refusal);
     }
   }
 

@@ -1,5 +1,7 @@
 package dev.skein.host.oci;
 
+import static dev.skein.model.InputChecks.require;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
@@ -66,9 +68,7 @@ public final class ImageImport {
 
   private void apply(String change) {
     var words = change.split("\\s+", 2);
-    if (words.length < 2) {
-      throw new IllegalArgumentException("write an instruction and its value");
-    }
+    require(words.length == 2, "write an instruction and its value");
     var value = words[1];
     switch (words[0].toUpperCase(Locale.ROOT)) {
       case "CMD" -> config.add("Cmd", list(value, List.of("/bin/sh", "-c", value)));
@@ -132,9 +132,7 @@ public final class ImageImport {
     var pairs = new LinkedHashMap<String, String>();
     for (var word : CommandWords.split(text)) {
       var equals = word.indexOf('=');
-      if (equals < 1) {
-        throw new IllegalArgumentException("write KEY=VALUE");
-      }
+      require(equals > 0, "write KEY=VALUE");
       pairs.put(word.substring(0, equals), word.substring(equals + 1));
     }
     return pairs;

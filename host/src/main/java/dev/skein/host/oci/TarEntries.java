@@ -29,24 +29,10 @@ public final class TarEntries {
   private int headers;
 
   /// An entry with its extensions applied.
-  public static final class Entry {
-    final TarArchiveEntry header;
-
-    /// PAX records, with a character for each byte.
-    private final Map<String, String> records;
-
-    private final long start;
-    private final long offset;
-    private final long size;
-
-    private Entry(
-        TarArchiveEntry header, Map<String, String> records, long start, long offset, long size) {
-      this.header = header;
-      this.records = records;
-      this.start = start;
-      this.offset = offset;
-      this.size = size;
-    }
+  ///
+  /// @param records PAX records, with a character for each byte
+  public record Entry(
+      TarArchiveEntry header, Map<String, String> records, long start, long offset, long size) {
 
     /// Its path, without `./` at the beginning.
     public String name() {
@@ -65,14 +51,6 @@ public final class TarEntries {
     /// aren't.
     public boolean isPlain() {
       return hasData(header) && !header.isOldGNUSparse() && !records.containsKey(SPARSE_NAME);
-    }
-
-    public long offset() {
-      return offset;
-    }
-
-    public long size() {
-      return size;
     }
   }
 

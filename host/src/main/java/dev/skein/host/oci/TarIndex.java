@@ -22,8 +22,8 @@ final class TarIndex implements ImageArchive.Members {
     var entries = new TarEntries(tar, HEADERS_MAX);
     for (TarEntries.Entry entry; (entry = entries.next()) != null; ) {
       var name = inside("", entry.name());
-      if (entry.header.isSymbolicLink() || entry.header.isLink()) {
-        var base = entry.header.isLink() ? "" : name.substring(0, name.lastIndexOf('/') + 1);
+      if (entry.header().isSymbolicLink() || entry.header().isLink()) {
+        var base = entry.header().isLink() ? "" : name.substring(0, name.lastIndexOf('/') + 1);
         links.put(name, new Link(base, bounded(entry.link())));
       } else if (entry.isPlain()) {
         files.put(

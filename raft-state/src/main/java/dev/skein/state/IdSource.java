@@ -5,17 +5,11 @@ import java.util.random.RandomGenerator;
 
 /// Makes object ids: 25 characters of base 36 that hold 128 random bits, as Docker's are.
 /// Thread-safe if its generator is.
-public final class IdSource {
+public record IdSource(RandomGenerator random) {
   /// Characters of an id.
   public static final int LENGTH = 25;
 
   private static final int RADIX = 36;
-
-  private final RandomGenerator random;
-
-  public IdSource(RandomGenerator random) {
-    this.random = random;
-  }
 
   public String next() {
     var bytes = new byte[16];

@@ -10,7 +10,8 @@ import java.util.function.Predicate;
 ///
 /// @param <V> what the index holds for each task. That by service holds the tasks, because planners
 ///     walk it all the time. That by node holds references, so updating a task leaves it unchanged.
-final class TaskIndex<V> {
+/// @param size the number of tasks in all groups
+record TaskIndex<V>(KeyOrder<Ref> order, PersistentMap<SortedTree<Ref, V>> groups, int size) {
   /// The parts of a task that never change. All indexes share one instance per task.
   record Ref(String serviceId, int slot, String taskId) {}
 
@@ -43,23 +44,8 @@ final class TaskIndex<V> {
         }
       };
 
-  private final KeyOrder<Ref> order;
-  private final PersistentMap<SortedTree<Ref, V>> groups;
-  private final int size;
-
-  private TaskIndex(KeyOrder<Ref> order, PersistentMap<SortedTree<Ref, V>> groups, int size) {
-    this.order = order;
-    this.groups = groups;
-    this.size = size;
-  }
-
   static <V> TaskIndex<V> empty(KeyOrder<Ref> order) {
     return new TaskIndex<>(order, PersistentMap.empty(), 0);
-  }
-
-  /// Tasks in all groups.
-  int size() {
-    return size;
   }
 
   int count(String group) {

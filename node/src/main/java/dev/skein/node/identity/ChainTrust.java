@@ -9,46 +9,62 @@ import javax.net.ssl.X509ExtendedTrustManager;
 /// A trust manager that checks only the peer's own certificate. Extending
 /// [X509ExtendedTrustManager] keeps the JDK from checking host names: nodes are known by id, and
 /// their addresses change.
-abstract class ChainTrust extends X509ExtendedTrustManager {
+final class ChainTrust extends X509ExtendedTrustManager {
 
-  abstract void checkClient(X509Certificate certificate) throws CertificateException;
+  /// Throws unless the peer's certificate is trusted.
+  interface Check {
+    void check(X509Certificate certificate) throws CertificateException;
+  }
 
-  abstract void checkServer(X509Certificate certificate) throws CertificateException;
+  private final Check clients;
+  private final Check servers;
 
-  @Override
-  public final void checkClientTrusted(X509Certificate[] chain, String authType)
-      throws CertificateException {
-    checkClient(chain[0]);
+  ChainTrust(Check clients, Check servers) {
+    this.clients = clients;
+    this.servers = servers;
+  }
+
+  /// Returns a check that trusts no certificate.
+  static Check refusing(String reason) {
+    return _ -> {
+      throw new CertificateException(reason);
+    };
   }
 
   @Override
-  public final void checkServerTrusted(X509Certificate[] chain, String authType)
+  public void checkClientTrusted(X509Certificate[] chain, String authType)
       throws CertificateException {
-    checkServer(chain[0]);
+    clients.check(chain[0]);
   }
 
   @Override
-  public final void checkClientTrusted(X509Certificate[] chain, String authType, Socket socket)
+  public void checkServerTrusted(X509Certificate[] chain, String authType)
       throws CertificateException {
-    checkClient(chain[0]);
+    servers.check(chain[0]);
   }
 
   @Override
-  public final void checkServerTrusted(X509Certificate[] chain, String authType, Socket socket)
+  public void checkClientTrusted(X509Certificate[] chain, String authType, Socket socket)
       throws CertificateException {
-    checkServer(chain[0]);
+    clients.check(chain[0]);
   }
 
   @Override
-  public final void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
+  public void checkServerTrusted(X509Certificate[] chain, String authType, Socket socket)
       throws CertificateException {
-    checkClient(chain[0]);
+    servers.check(chain[0]);
   }
 
   @Override
-  public final void checkServerTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
+  public void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
       throws CertificateException {
-    checkServer(chain[0]);
+    clients.check(chain[0]);
+  }
+
+  @Override
+  public void checkServerTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
+      throws CertificateException {
+    servers.check(chain[0]);
   }
 
   @Override

@@ -7,6 +7,7 @@ import io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.NettySslContextChannelCredentials;
 import io.grpc.netty.NettySslContextServerCredentials;
 import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
@@ -33,27 +34,19 @@ final class Handshake {
   private Handshake() {}
 
   /// @param keys null for a node that has no certificate yet
-  static ChannelCredentials client(@Nullable KeyManager keys, ChainTrust trust) {
+  static ChannelCredentials client(@Nullable KeyManager keys, TrustManager trust) {
     var builder = SslContextBuilder.forClient().trustManager(trust);
     if (keys != null) {
       builder.keyManager(keys);
     }
-    try {
-      return NettySslContextChannelCredentials.create(configure(builder).build());
-    } catch (SSLException e) {
-      throw new IllegalStateException(e);
-    }
+    return NettySslContextChannelCredentials.create(context(builder));
   }
 
   /// For a server that also accepts callers without a certificate.
-  static ServerCredentials server(KeyManager keys, ChainTrust trust) {
+  static ServerCredentials server(KeyManager keys, TrustManager trust) {
     var builder =
         SslContextBuilder.forServer(keys).trustManager(trust).clientAuth(ClientAuth.OPTIONAL);
-    try {
-      return NettySslContextServerCredentials.create(configure(builder).build());
-    } catch (SSLException e) {
-      throw new IllegalStateException(e);
-    }
+    return NettySslContextServerCredentials.create(context(builder));
   }
 
   /// Makes the handshake on a connected socket. Both ends must show a certificate: each
@@ -61,7 +54,7 @@ final class Handshake {
   ///
   /// BoringSSL does all of the work. Java's sockets would make its cipher allocate native buffers
   /// for every record, hundreds of megabytes between two garbage collections.
-  static SSLSocket between(Socket socket, boolean calling, KeyManager keys, ChainTrust trust)
+  static SSLSocket between(Socket socket, boolean calling, KeyManager keys, TrustManager trust)
       throws IOException {
     SSLContext context;
     try {
@@ -80,10 +73,15 @@ final class Handshake {
     return secured;
   }
 
-  private static SslContextBuilder configure(SslContextBuilder builder) {
-    // By itself gRPC would load the native TLS library that is there for the HTTP proxy.
-    return GrpcSslContexts.configure(builder, SslProvider.JDK)
-        .protocols(PROTOCOL)
-        .sessionTimeout(LONGER_THAN_TICKETS.toSeconds());
+  private static SslContext context(SslContextBuilder builder) {
+    try {
+      // By itself gRPC would load the native TLS library that is there for the HTTP proxy.
+      return GrpcSslContexts.configure(builder, SslProvider.JDK)
+          .protocols(PROTOCOL)
+          .sessionTimeout(LONGER_THAN_TICKETS.toSeconds())
+          .build();
+    } catch (SSLException e) {
+      throw new IllegalStateException(e);
+    }
   }
 }

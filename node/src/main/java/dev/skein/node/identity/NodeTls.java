@@ -1,7 +1,6 @@
 package dev.skein.node.identity;
 
 import dev.skein.manager.rpc.auth.NodeSubject;
-import dev.skein.proto.v1.NodeRole;
 import dev.skein.worker.transfer.PeerTls;
 import io.grpc.ChannelCredentials;
 import io.grpc.ServerCredentials;
@@ -50,23 +49,25 @@ public final class NodeTls {
   /// certificate must be a member's. It may be expired, so that the node can renew it;
   /// [dev.skein.manager.rpc.auth.CallerInterceptor] allows nothing else.
   public ServerCredentials serverCredentials() {
-    return Handshake.server(keyManager(), new CallerTrust());
+    var trust = new ChainTrust(this::checkCaller, ChainTrust.refusing("this trusts callers only"));
+    return Handshake.server(keyManager(), trust);
   }
 
   /// For calls to a manager.
   public ChannelCredentials channelCredentials() {
-    return Handshake.client(keyManager(), new ManagerTrust());
+    return Handshake.client(keyManager(), managersOnly());
   }
 
   /// Trusts only managers of this cluster, as client and as server: for Raft.
   public X509ExtendedTrustManager managersOnly() {
-    return new ManagerTrust();
+    return new ChainTrust(this::checkManager, this::checkManager);
   }
 
   /// For transfers between any two members.
   public PeerTls peers() {
     return (socket, calling) -> {
-      var secured = Handshake.between(socket, calling, keyManager(), new MemberTrust());
+      var trust = new ChainTrust(this::checkMember, this::checkMember);
+      var secured = Handshake.between(socket, calling, keyManager(), trust);
       var certificate = (X509Certificate) secured.getSession().getPeerCertificates()[0];
       return new PeerTls.Secured(secured, NodeSubject.of(certificate).nodeId());
     };
@@ -164,62 +165,25 @@ public final class NodeTls {
   }
 
   /// Trusts managers of this cluster with valid certificates.
-  private final class ManagerTrust extends ChainTrust {
-
-    @Override
-    void checkClient(X509Certificate certificate) throws CertificateException {
-      checkServer(certificate);
-    }
-
-    @Override
-    void checkServer(X509Certificate certificate) throws CertificateException {
-      try {
-        check(certificate);
-      } catch (CertificateException refusal) {
-        tell(refusal);
-        throw refusal;
-      }
-    }
-
-    private void check(X509Certificate certificate) throws CertificateException {
-      var present = identity;
-      var subject =
-          TrustedSubject.of(
-              certificate, present.roots(), present.subject().clusterId(), clock.instant());
-      if (subject.role() != NodeRole.NODE_ROLE_MANAGER) {
-        throw TrustedSubject.notAManager(subject);
-      }
+  private void checkManager(X509Certificate certificate) throws CertificateException {
+    try {
+      TrustedSubject.requireManager(checkMember(certificate));
+    } catch (CertificateException refusal) {
+      tell(refusal);
+      throw refusal;
     }
   }
 
   /// Trusts members of this cluster with valid certificates.
-  private final class MemberTrust extends ChainTrust {
-    @Override
-    void checkClient(X509Certificate certificate) throws CertificateException {
-      checkServer(certificate);
-    }
-
-    @Override
-    void checkServer(X509Certificate certificate) throws CertificateException {
-      var present = identity;
-      var _ =
-          TrustedSubject.of(
-              certificate, present.roots(), present.subject().clusterId(), clock.instant());
-    }
+  private NodeSubject checkMember(X509Certificate certificate) throws CertificateException {
+    var present = identity;
+    return TrustedSubject.of(
+        certificate, present.roots(), present.subject().clusterId(), clock.instant());
   }
 
   /// Trusts members of this cluster, even with expired certificates.
-  private final class CallerTrust extends ChainTrust {
-
-    @Override
-    void checkClient(X509Certificate certificate) throws CertificateException {
-      var present = identity;
-      var _ = TrustedSubject.ofAnyDate(certificate, present.roots(), present.subject().clusterId());
-    }
-
-    @Override
-    void checkServer(X509Certificate certificate) throws CertificateException {
-      throw new CertificateException("this trusts callers only");
-    }
+  private void checkCaller(X509Certificate certificate) throws CertificateException {
+    var present = identity;
+    var _ = TrustedSubject.ofAnyDate(certificate, present.roots(), present.subject().clusterId());
   }
 }

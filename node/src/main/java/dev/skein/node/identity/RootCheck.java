@@ -11,15 +11,9 @@ import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 
 /// Refuses new calls on a connection that has outlived the root of its certificate. Thread-safe.
-public final class RootCheck implements ServerInterceptor {
+public record RootCheck(NodeTls tls) implements ServerInterceptor {
   /// The session's value that saves a check of the signature for each call.
   private static final String ISSUER = "skein-issuer";
-
-  private final NodeTls tls;
-
-  public RootCheck(NodeTls tls) {
-    this.tls = tls;
-  }
 
   @Override
   public <Q, R> ServerCall.Listener<Q> interceptCall(

@@ -2,6 +2,7 @@ package dev.skein.node.identity;
 
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.manager.rpc.auth.Validity;
+import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.seal.BoringSsl;
 import java.security.GeneralSecurityException;
 import java.security.Provider;
@@ -69,9 +70,11 @@ final class TrustedSubject {
     }
   }
 
-  static CertificateException notAManager(NodeSubject subject) {
-    return new CertificateException(
-        "node " + subject.nodeId() + " is not a manager by its certificate");
+  static void requireManager(NodeSubject subject) throws CertificateException {
+    if (subject.role() != NodeRole.NODE_ROLE_MANAGER) {
+      throw new CertificateException(
+          "node " + subject.nodeId() + " is not a manager by its certificate");
+    }
   }
 
   static void requireSignedBy(List<X509Certificate> roots, X509Certificate certificate) {

@@ -9,6 +9,7 @@ import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.proto.v1.GetRootCertificateResponse;
 import dev.skein.proto.v1.NodeRole;
 import java.security.SecureRandom;
+import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -32,8 +33,8 @@ final class JoinTrustTest {
                 TestAuthority.EXPIRY);
     var manager = Pem.certificates(issued).getFirst();
 
-    trust(rotation.getCrossSigned()).checkServer(manager);
-    assertThatThrownBy(() -> trust("").checkServer(manager))
+    trust(rotation.getCrossSigned()).checkServerTrusted(new X509Certificate[] {manager}, "EC");
+    assertThatThrownBy(() -> trust("").checkServerTrusted(new X509Certificate[] {manager}, "EC"))
         .hasMessageContaining("unknown authority");
   }
 
@@ -47,7 +48,7 @@ final class JoinTrustTest {
     }
   }
 
-  private JoinTrust trust(String crossSigned) {
+  private ChainTrust trust(String crossSigned) {
     return JoinTrust.managersOf(
         GetRootCertificateResponse.newBuilder()
             .setCertificate(authority.root.getCertificate())

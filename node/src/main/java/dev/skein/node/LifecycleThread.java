@@ -25,8 +25,14 @@ final class LifecycleThread {
       Executors.newSingleThreadExecutor(
           Thread.ofPlatform().daemon().name("node-lifecycle").factory());
 
-  interface Step {
+  interface Step extends Callable<String> {
     void run() throws Exception;
+
+    @Override
+    default String call() throws Exception {
+      run();
+      return "";
+    }
   }
 
   void execute(Runnable step) {
@@ -35,11 +41,7 @@ final class LifecycleThread {
 
   /// Like [#call], for a step without a result.
   void run(Step step) throws InterruptedException {
-    call(
-        () -> {
-          step.run();
-          return "";
-        });
+    call(step);
   }
 
   /// Runs a user's request, waits for it, and words its failure for the API.
@@ -79,13 +81,7 @@ final class LifecycleThread {
   void repeat(Duration period, Step step, Consumer<Throwable> failed) {
     try {
       while (waited(period)) {
-        thread
-            .submit(
-                () -> {
-                  step.run();
-                  return "";
-                })
-            .get();
+        thread.submit(step).get();
       }
     } catch (InterruptedException | RejectedExecutionException e) {
       LOG.debug("closing", e);

@@ -2,15 +2,18 @@ package dev.skein.node.certificate;
 
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.model.Defaults;
 import dev.skein.model.Roots;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.identity.Identity;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;
 import java.io.IOException;
 import java.security.SecureRandom;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -46,15 +49,21 @@ public record OwnAuthority(
     if (cluster == null || node == null || !node.hasManagerStatus()) {
       return Optional.empty();
     }
+    return Optional.of(newIdentity(cluster, subject, clock.instant(), random));
+  }
+
+  /// Issues an identity with a new key, signed by the cluster's root.
+  public static Identity newIdentity(
+      Cluster cluster, NodeSubject subject, Instant now, SecureRandom random) {
     var keys = CertificateRequest.newKeyPair();
     var certificate =
         RootAuthority.of(Roots.issuer(cluster), random)
             .issue(
                 CertificateRequest.create(keys),
                 subject,
-                clock.instant(),
+                now,
                 Defaults.nodeCertificateExpiry(cluster));
-    return Optional.of(Identity.parse(keys.getPrivate(), certificate, Roots.trusted(cluster)));
+    return Identity.parse(keys.getPrivate(), certificate, Roots.trusted(cluster));
   }
 
   private ClusterState lastKnown() throws IOException {

@@ -27,7 +27,6 @@ import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
-import dev.skein.state.seal.WrappingKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.security.SecureRandom;
@@ -151,7 +150,7 @@ public final class LocalManager {
       throw new IOException(
           files.wrappingKey() + " is missing: without it " + files.keys() + " can't be opened");
     }
-    run(KeyFile.load(files.keys(), wrappingKey(), random), List.of());
+    run(KeyFile.load(files.keys(), files.identityStore().wrappingKey(), random), List.of());
   }
 
   /// Starts a new manager unless one runs, and has the Raft group add it.
@@ -189,12 +188,8 @@ public final class LocalManager {
   }
 
   private Keyring saved(Keyring keyring) throws IOException {
-    KeyFile.save(files.keys(), keyring, wrappingKey(), random);
+    KeyFile.save(files.keys(), keyring, files.identityStore().wrappingKey(), random);
     return keyring;
-  }
-
-  private WrappingKey wrappingKey() throws IOException {
-    return files.identityStore().wrappingKey();
   }
 
   private void run(Keyring keyring, List<RaftMember> bootstrap) throws IOException {

@@ -109,10 +109,8 @@ final class LineFiles implements AutoCloseable {
 
   @Override
   public synchronized void close() throws IOException {
-    var open = out;
-    out = null;
-    if (open != null) {
-      open.close();
+    try (var _ = out) {
+      out = null;
     }
   }
 }

@@ -8,18 +8,12 @@ import org.slf4j.LoggerFactory;
 /// Ends the daemon when one of its threads dies of an unexpected exception. Without its dispatcher
 /// or agent loop the daemon would look alive but do nothing; a restarted daemon takes over its
 /// tasks.
-public final class FailFast implements Thread.UncaughtExceptionHandler {
+///
+/// @param stopping whether the daemon is shutting down: failures are then only logged
+/// @param die ends the process
+public record FailFast(BooleanSupplier stopping, Runnable die)
+    implements Thread.UncaughtExceptionHandler {
   private static final Logger LOG = LoggerFactory.getLogger(FailFast.class);
-
-  private final BooleanSupplier stopping;
-  private final Runnable die;
-
-  /// @param stopping whether the daemon is shutting down: failures are then only logged
-  /// @param die ends the process
-  public FailFast(BooleanSupplier stopping, Runnable die) {
-    this.stopping = stopping;
-    this.die = die;
-  }
 
   @Override
   public void uncaughtException(Thread thread, Throwable cause) {

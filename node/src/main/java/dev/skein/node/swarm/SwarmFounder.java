@@ -5,15 +5,14 @@ import dev.skein.manager.Bootstrap;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.duty.backup.RestoredState;
-import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.model.Defaults;
-import dev.skein.model.Roots;
 import dev.skein.model.Times;
 import dev.skein.node.address.DataPath;
 import dev.skein.node.address.NodeAddresses;
+import dev.skein.node.certificate.OwnAuthority;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.member.LocalManager;
@@ -49,7 +48,13 @@ import java.util.function.BiFunction;
 
 /// `swarm init` and `restore`: makes this node the first manager of a new swarm, or the only one of
 /// an old swarm.
-public final class SwarmFounder {
+///
+/// @param members creates a member without starting it
+public record SwarmFounder(
+    DaemonFiles files,
+    LocalWorkers workers,
+    BiFunction<NodeRecord, Identity, Member> members,
+    SecureRandom random) {
 
   private static final String NOT_A_MANAGER =
       "This node was no swarm manager; only a manager that has the swarm's state can start a new"
@@ -57,23 +62,6 @@ public final class SwarmFounder {
 
   private static final int FIRST_LEADER_SECONDS = 20;
   private static final long ELECTION_LOOK_MS = 20;
-
-  private final DaemonFiles files;
-  private final LocalWorkers workers;
-  private final BiFunction<NodeRecord, Identity, Member> members;
-  private final SecureRandom random;
-
-  /// @param members creates a member without starting it
-  public SwarmFounder(
-      DaemonFiles files,
-      LocalWorkers workers,
-      BiFunction<NodeRecord, Identity, Member> members,
-      SecureRandom random) {
-    this.files = files;
-    this.workers = workers;
-    this.members = members;
-    this.random = random;
-  }
 
   /// Founds a swarm with this node as its first manager.
   ///
@@ -140,16 +128,9 @@ public final class SwarmFounder {
   }
 
   private Identity firstIdentity(Cluster cluster, Instant now) {
-    var keys = CertificateRequest.newKeyPair();
-    var certificate =
-        RootAuthority.of(Roots.issuer(cluster), random)
-            .issue(
-                CertificateRequest.create(keys),
-                new NodeSubject(
-                    new IdSource(random).next(), NodeRole.NODE_ROLE_MANAGER, cluster.getId()),
-                now,
-                Defaults.nodeCertificateExpiry(cluster));
-    return Identity.parse(keys.getPrivate(), certificate, Roots.trusted(cluster))
+    var subject =
+        new NodeSubject(new IdSource(random).next(), NodeRole.NODE_ROLE_MANAGER, cluster.getId());
+    return OwnAuthority.newIdentity(cluster, subject, now, random)
         .withUnlockKey(UnlockKey.of(cluster.getUnlockKey()));
   }
 

@@ -28,7 +28,14 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /// `swarm join`: obtains this node's first certificate and, for a manager, joins the Raft group.
-public final class SwarmJoiner {
+///
+/// @param keys identify the node to the managers: a retry with the same keys is the same node
+/// @param members creates a member without starting it
+public record SwarmJoiner(
+    DaemonFiles files,
+    String hostname,
+    KeyPair keys,
+    BiFunction<NodeRecord, Identity, Member> members) {
 
   /// How long a joining manager waits for admission, as in Docker.
   private static final int JOIN_SECONDS = 20;
@@ -39,28 +46,10 @@ public final class SwarmJoiner {
 
   private static final long RETRY_MS = 500;
 
-  private final DaemonFiles files;
-  private final String hostname;
-  private final KeyPair keys;
-  private final BiFunction<NodeRecord, Identity, Member> members;
-
   /// The result of a join.
   ///
   /// @param late why the node is not a manager yet, though it may still become one; else empty
   public record Joined(Member member, String late) {}
-
-  /// @param keys identify the node to the managers: a retry with the same keys is the same node
-  /// @param members creates a member without starting it
-  public SwarmJoiner(
-      DaemonFiles files,
-      String hostname,
-      KeyPair keys,
-      BiFunction<NodeRecord, Identity, Member> members) {
-    this.files = files;
-    this.hostname = hostname;
-    this.keys = keys;
-    this.members = members;
-  }
 
   /// Joins a swarm.
   ///

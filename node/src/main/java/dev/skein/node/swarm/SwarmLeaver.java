@@ -12,18 +12,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// `swarm leave`: stops this node's tasks, leaves the Raft group and deletes the membership.
-public final class SwarmLeaver {
+///
+/// @param members creates a member without starting it
+public record SwarmLeaver(DaemonFiles files, BiFunction<NodeRecord, Identity, Member> members) {
 
   private static final Logger LOG = LoggerFactory.getLogger(SwarmLeaver.class);
-
-  private final DaemonFiles files;
-  private final BiFunction<NodeRecord, Identity, Member> members;
-
-  /// @param members creates a member without starting it
-  public SwarmLeaver(DaemonFiles files, BiFunction<NodeRecord, Identity, Member> members) {
-    this.files = files;
-    this.members = members;
-  }
 
   /// Leaves the swarm.
   ///

@@ -85,7 +85,8 @@ public final class ServiceOptions {
       ValueType.single(ValueType.Kind.DOUBLE, "decimal", ServiceOptions::load);
 
   private static final ValueType PERCENT =
-      ValueType.single(ValueType.Kind.DOUBLE, "percent", text -> load(text.replaceFirst("%\\z", "")));
+      ValueType.single(
+          ValueType.Kind.DOUBLE, "percent", text -> load(text.replaceFirst("%\\z", "")));
 
   /// A Compose file has a list, or one text as the flag has.
   private static final ValueType BACKUP_COMMAND =

@@ -76,7 +76,8 @@ final class VmFlags {
       ServiceOptions.VM_OPTIONS.edit(spec, arguments);
       // User data is the user's own text, whatever it says.
       JsonElement auto = Json.of(ServiceOptions.AUTO);
-      vm.entrySet().removeIf(field -> !field.getKey().equals("UserData") && field.getValue().equals(auto));
+      vm.entrySet()
+          .removeIf(field -> !field.getKey().equals("UserData") && field.getValue().equals(auto));
     } else {
       ServiceOptions.VM_OPTIONS.given(arguments).forEach(VmFlags::refuse);
       boolean isSystem = Json.flag(spec, SpecPart.CONTAINER.path("System"));

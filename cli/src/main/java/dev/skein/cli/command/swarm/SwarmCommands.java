@@ -6,7 +6,6 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.command.service.Rebalance;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;

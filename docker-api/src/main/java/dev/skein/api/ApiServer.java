@@ -1,5 +1,8 @@
 package dev.skein.api;
 
+import dev.skein.api.access.Authenticator;
+import dev.skein.api.access.SessionLogin;
+import dev.skein.api.access.UserRateLimiter;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiConfig;
@@ -8,12 +11,9 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Router;
 import dev.skein.api.http.WarmUp;
-import dev.skein.api.login.Allowance;
-import dev.skein.api.login.Authenticator;
-import dev.skein.api.login.Sessions;
 import dev.skein.api.operation.Access;
-import dev.skein.api.operation.Entrance;
-import dev.skein.api.operation.Gateway;
+import dev.skein.api.operation.AccessGate;
+import dev.skein.api.operation.PrincipalResolver;
 import dev.skein.api.page.Dashboard;
 import dev.skein.api.route.RouteTable;
 import dev.skein.api.route.system.MonitorRoutes;
@@ -63,16 +63,17 @@ public final class ApiServer implements AutoCloseable {
     socket = config.socket();
     var logins = new Authenticator(node, control, monitor, clock);
     var table = RouteTable.of(config, control, node, monitor, this::dashboardUrl, clock, random);
-    var router = new Router(new Entrance(node, logins).before(table));
+    var router = new Router(new PrincipalResolver(node, logins).before(table));
     http = new HttpServer(config.limits(), router, headers(config));
-    var sessions = new Sessions(logins, control, monitor, new Allowance("logins", 60, clock));
+    var sessions =
+        new SessionLogin(logins, control, monitor, new UserRateLimiter("logins", 60, clock));
     dashboard = new Dashboard(config, node, sessions, router, headers(config), clock);
     try {
       http.listenUnix(config.socket());
       tlsAddress = config.tls() == null ? null : http.listenTls(config.tls());
       if (config.metrics() != null) {
         var checks = new MonitorRoutes(monitor).operations(Access.OPEN);
-        var routes = new Gateway(node, monitor, clock).routes(checks);
+        var routes = new AccessGate(node, monitor, clock).routes(checks);
         monitoring = new HttpServer(ApiLimits.MONITORING, new Router(routes), Map.of());
         monitoring.listenPlain(config.metrics());
       }

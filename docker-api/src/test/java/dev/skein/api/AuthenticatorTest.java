@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.Empty;
+import dev.skein.api.access.Authenticator;
+import dev.skein.api.access.Authenticator.End;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.login.Authenticator;
-import dev.skein.api.login.Authenticator.End;
+import dev.skein.manager.access.admission.TokenAdmission;
+import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutations;
-import dev.skein.manager.admission.TokenAdmission;
-import dev.skein.manager.control.TokenService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.Credential;
 import dev.skein.model.Features;

@@ -1,16 +1,16 @@
 package dev.skein.manager;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.token.TokenService;
+import dev.skein.manager.access.token.TokenSweeper;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.OldLeader;
 import dev.skein.manager.capacity.CapacityService;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.control.ImageRecordsService;
-import dev.skein.manager.control.TokenService;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.duty.ManagerConfig;
-import dev.skein.manager.duty.TokenSweeper;
 import dev.skein.manager.duty.acme.AcmeDuty;
 import dev.skein.manager.duty.autoscale.Autoscaler;
 import dev.skein.manager.duty.backup.BackupScheduler;

@@ -8,7 +8,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
-import dev.skein.manager.admission.SpecLimits;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.reconcile.ReconcilePlanner;
 import java.io.IOException;
 import java.time.Duration;

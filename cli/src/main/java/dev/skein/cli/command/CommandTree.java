@@ -1,5 +1,8 @@
 package dev.skein.cli.command;
 
+import dev.skein.cli.command.access.AuditCommand;
+import dev.skein.cli.command.access.TokenCommands;
+import dev.skein.cli.command.access.UserCommands;
 import dev.skein.cli.command.capacity.CapacityCommand;
 import dev.skein.cli.command.config.ConfigCommands;
 import dev.skein.cli.command.context.ContextCommands;
@@ -15,7 +18,6 @@ import dev.skein.cli.command.service.ServiceCommands;
 import dev.skein.cli.command.service.ServiceLogs;
 import dev.skein.cli.command.stack.StackCommands;
 import dev.skein.cli.command.swarm.SwarmCommands;
-import dev.skein.cli.command.system.AuditCommand;
 import dev.skein.cli.command.system.DashboardCommand;
 import dev.skein.cli.command.system.DialStdio;
 import dev.skein.cli.command.system.EventsCommand;
@@ -25,8 +27,6 @@ import dev.skein.cli.command.task.ExecCommand;
 import dev.skein.cli.command.task.Stats;
 import dev.skein.cli.command.task.TaskInspection;
 import dev.skein.cli.command.task.Usage;
-import dev.skein.cli.command.user.TokenCommands;
-import dev.skein.cli.command.user.UserCommands;
 import dev.skein.cli.command.volume.VolumeCommands;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Entry;

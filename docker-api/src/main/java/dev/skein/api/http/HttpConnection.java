@@ -86,7 +86,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       return;
     }
     backlog.add(part);
-    if (backlog.size() >= MAX_BACKLOG || Strangers.has(ctx.channel())) {
+    if (backlog.size() >= MAX_BACKLOG || AnonymousConnections.has(ctx.channel())) {
       ctx.channel().config().setAutoRead(false);
     }
   }
@@ -173,17 +173,18 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       return;
     }
     // A new token may have reached this manager only since the head.
-    if (Strangers.has(ctx.channel()) && body.size() + bytes > Strangers.BODY_BYTES_MAX) {
+    if (AnonymousConnections.has(ctx.channel())
+        && body.size() + bytes > AnonymousConnections.BODY_BYTES_MAX) {
       if (!server.admit(ctx.channel(), request)) {
         refuseBeyondShare(ctx);
         return;
       }
-      if (Strangers.has(ctx.channel())) {
+      if (AnonymousConnections.has(ctx.channel())) {
         refuse(
             ctx,
             HttpResponseStatus.UNAUTHORIZED,
             "the token is missing, unknown, revoked or expired: without one, a body may have "
-                + Strangers.BODY_BYTES_MAX
+                + AnonymousConnections.BODY_BYTES_MAX
                 + " bytes");
         return;
       }
@@ -324,7 +325,8 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       // The client's fault: a reset, or a refused TLS handshake.
       case IOException e -> LOG.debug("connection lost: {}", e.toString());
       // Anybody could fill the log, and the message may quote a token that was sent without TLS.
-      case DecoderException _ when Strangers.has(ctx.channel()) -> LOG.debug("connection refused");
+      case DecoderException _ when AnonymousConnections.has(ctx.channel()) ->
+          LOG.debug("connection refused");
       case DecoderException e -> LOG.info("connection refused: {}", e.getMessage());
       default -> LOG.error("a connection failed unexpectedly", cause);
     }
@@ -350,7 +352,8 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   }
 
   private void refuseBeyondShare(ChannelHandlerContext ctx) {
-    var message = "a user may have " + Strangers.USER_CONNECTIONS_MAX + " connections: close some";
+    var message =
+        "a user may have " + AnonymousConnections.USER_CONNECTIONS_MAX + " connections: close some";
     refuse(ctx, HttpResponseStatus.TOO_MANY_REQUESTS, message);
   }
 

@@ -79,7 +79,7 @@ public final class HttpServer implements AutoCloseable {
   private final List<Channel> listeners = new ArrayList<>();
   private final AtomicInteger connectionCount = new AtomicInteger();
   // Owned by the event loop.
-  private final Strangers strangers = new Strangers();
+  private final AnonymousConnections anonymous = new AnonymousConnections();
   private int refusals;
   private boolean warned;
   private final AtomicLong bodyBytes = new AtomicLong();
@@ -91,7 +91,7 @@ public final class HttpServer implements AutoCloseable {
   }
 
   /// @param holder names the user of an `Authorization` header without blocking; null unless
-  ///     clients without a valid one are [Strangers]
+  ///     clients without a valid one are [AnonymousConnections]
   public HttpServer(
       ApiLimits limits,
       Responder responder,
@@ -204,7 +204,7 @@ public final class HttpServer implements AutoCloseable {
   }
 
   private void accept(Channel connection, @Nullable Mapping<String, SslContext> tls) {
-    if (connectionCount.get() >= limits.maxConnections() && !strangers.closeOne()) {
+    if (connectionCount.get() >= limits.maxConnections() && !anonymous.closeOne()) {
       refuse(connection, tls != null);
       return;
     }
@@ -212,7 +212,7 @@ public final class HttpServer implements AutoCloseable {
     connection.closeFuture().addListener(ignored -> connectionCount.decrementAndGet());
     connections.add(connection);
     if (holder != null) {
-      strangers.add(connection);
+      anonymous.add(connection);
     }
     connection.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
     var deadline = new RequestDeadline(limits);
@@ -291,10 +291,10 @@ public final class HttpServer implements AutoCloseable {
     var _ = connection.close();
   }
 
-  /// See [Strangers#admit].
+  /// See [AnonymousConnections#admit].
   boolean admit(Channel connection, HttpRequest request) {
     var header = request.headers().get("Authorization", "");
-    return holder == null || strangers.admit(connection, holder.apply(header));
+    return holder == null || anonymous.admit(connection, holder.apply(header));
   }
 
   Responder responder() {

@@ -116,7 +116,7 @@ public final class WebSocket extends SimpleChannelInboundHandler<WebSocketFrame>
   /// @throws IOException if the socket is closed
   public void send(ByteString text) throws IOException, InterruptedException {
     hasSent = true;
-    Strangers.mark(channel, false);
+    AnonymousConnections.mark(channel, false);
     var parts = text.asReadOnlyByteBufferList().toArray(ByteBuffer[]::new);
     if (!write(new TextWebSocketFrame(Unpooled.wrappedBuffer(parts))).await().isSuccess()) {
       throw new IOException("the client is gone");

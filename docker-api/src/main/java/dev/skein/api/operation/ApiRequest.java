@@ -35,12 +35,12 @@ public final class ApiRequest<Q extends Message> {
   private static final Pattern UNIX_TIME = Pattern.compile("([0-9]{1,12})(?:\\.([0-9]{1,9}))?");
   private static final int NANO_DIGITS = 9;
 
-  private final Declaration<Q> declaration;
+  private final OperationBuilder<Q> declaration;
   private final Request http;
   private @Nullable Q body;
   private long index;
 
-  ApiRequest(Declaration<Q> declaration, Request http) {
+  ApiRequest(OperationBuilder<Q> declaration, Request http) {
     this.declaration = declaration;
     this.http = http;
   }

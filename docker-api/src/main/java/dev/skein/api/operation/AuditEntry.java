@@ -64,7 +64,7 @@ final class AuditEntry {
           "rotateManagerUnlockKey");
 
   private final AuditRecord.Builder record = AuditRecord.newBuilder();
-  private final Declaration<?> declaration;
+  private final OperationBuilder<?> declaration;
   private final Request request;
 
   /// The object that the request changes, if this manager has the version that the request names.
@@ -72,7 +72,7 @@ final class AuditEntry {
 
   /// @param state this manager's replica, or null. The target is looked up in it now, before the
   ///     request changes or removes the target.
-  AuditEntry(Declaration<?> declaration, Request request, @Nullable ClusterState state) {
+  AuditEntry(OperationBuilder<?> declaration, Request request, @Nullable ClusterState state) {
     this.declaration = declaration;
     this.request = request;
     var client = Client.current();

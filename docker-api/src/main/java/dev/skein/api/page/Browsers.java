@@ -2,6 +2,8 @@ package dev.skein.api.page;
 
 import com.google.gson.JsonObject;
 import com.google.protobuf.ByteString;
+import dev.skein.api.access.Authenticator;
+import dev.skein.api.access.SessionLogin;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Client;
@@ -11,8 +13,6 @@ import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.WebSocket;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.api.login.Authenticator;
-import dev.skein.api.login.Sessions;
 import dev.skein.api.operation.Reply;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Principal;
@@ -34,13 +34,13 @@ final class Browsers {
   private static final int CHANGED = 1012;
   private static final int UNSURE = 1013;
 
-  private final Sessions sessions;
+  private final SessionLogin sessions;
   private final LocalNode node;
   private final Watches watches;
   private final InstantSource clock;
   private final Map<String, Integer> tabsByUser = new ConcurrentHashMap<>();
 
-  Browsers(Sessions sessions, LocalNode node, Watches watches, InstantSource clock) {
+  Browsers(SessionLogin sessions, LocalNode node, Watches watches, InstantSource clock) {
     this.sessions = sessions;
     this.node = node;
     this.watches = watches;

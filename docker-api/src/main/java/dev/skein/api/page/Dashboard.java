@@ -1,12 +1,12 @@
 package dev.skein.api.page;
 
+import dev.skein.api.access.Authenticator;
+import dev.skein.api.access.SessionLogin;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Responder;
-import dev.skein.api.login.Authenticator;
-import dev.skein.api.login.Sessions;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.RealTime;
 import dev.skein.proto.v1.TokenKind;
@@ -59,7 +59,7 @@ public final class Dashboard implements Closeable {
   public Dashboard(
       ApiConfig config,
       LocalNode node,
-      Sessions sessions,
+      SessionLogin sessions,
       Responder api,
       Map<String, String> apiHeaders,
       InstantSource clock) {

@@ -1,13 +1,13 @@
 package dev.skein.api.page;
 
 import com.google.protobuf.ByteString;
+import dev.skein.api.access.Authenticator;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Head;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
-import dev.skein.api.login.Authenticator;
 import dev.skein.model.Credential;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.TokenKind;

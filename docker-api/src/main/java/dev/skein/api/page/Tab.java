@@ -11,7 +11,7 @@ import dev.skein.api.http.Request;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.WebSocket;
-import dev.skein.api.operation.Gateway;
+import dev.skein.api.operation.AccessGate;
 import dev.skein.proto.v1.Principal;
 import io.grpc.Context;
 import java.io.IOException;
@@ -128,7 +128,7 @@ final class Tab {
     if (!room.tryAcquire()) {
       throw new ApiException(429, "a tab may have " + CALLS_MAX + " calls and streams at once");
     }
-    var open = new Running(Gateway.as(principal, address).withCancellation(), new Input());
+    var open = new Running(AccessGate.as(principal, address).withCancellation(), new Input());
     running.put(id, open);
     Thread.ofVirtual().name("page-call").start(open.context().wrap(() -> run(id, call, open)));
   }
@@ -191,7 +191,8 @@ final class Tab {
       caller = principal.toBuilder().clearTokenId().build();
       rights = caller.toBuilder().clearUser().build();
     }
-    var context = Gateway.as(caller, address).fork().withValue(Gateway.REPEATED, new HashSet<>());
+    var context =
+        AccessGate.as(caller, address).fork().withValue(AccessGate.REPEATED, new HashSet<>());
     var topic = new Watches.Topic(call.path(), call.everySeconds(), rights);
     var watch = watches.join(topic, () -> askOnce(call, context), news);
     watching.put(id, new Watching(watch, new AtomicLong()));

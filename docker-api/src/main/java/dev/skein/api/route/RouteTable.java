@@ -11,10 +11,13 @@ import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.backend.ServiceNames;
+import dev.skein.api.endpoint.access.AuditEndpoints;
+import dev.skein.api.endpoint.access.TokenEndpoints;
+import dev.skein.api.endpoint.access.UserEndpoints;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
-import dev.skein.api.operation.Gateway;
+import dev.skein.api.operation.AccessGate;
 import dev.skein.api.operation.OpenApi;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
@@ -42,7 +45,6 @@ import dev.skein.api.route.swarm.NodeRoutes;
 import dev.skein.api.route.swarm.SwarmRoutes;
 import dev.skein.api.route.swarm.UpgradeRoutes;
 import dev.skein.api.route.swarm.VolumeBackupRoutes;
-import dev.skein.api.route.system.AuditRoutes;
 import dev.skein.api.route.system.DashboardRoutes;
 import dev.skein.api.route.system.EventRoutes;
 import dev.skein.api.route.system.Inventory;
@@ -50,8 +52,6 @@ import dev.skein.api.route.system.LabRoutes;
 import dev.skein.api.route.system.MonitorRoutes;
 import dev.skein.api.route.system.SkeinRoutes;
 import dev.skein.api.route.system.SystemRoutes;
-import dev.skein.api.route.user.TokenRoutes;
-import dev.skein.api.route.user.UserRoutes;
 import dev.skein.api.route.view.ChangeRoutes;
 import dev.skein.api.route.view.ViewRoutes;
 import dev.skein.model.Principals;
@@ -79,8 +79,8 @@ public final class RouteTable {
       DashboardRoutes.Page dashboard,
       InstantSource clock,
       RandomGenerator random) {
-    var gateway = new Gateway(node, monitor, clock);
-    var leader = ClientInterceptors.intercept(control, Principals.vouching(gateway::principal));
+    var gate = new AccessGate(node, monitor, clock);
+    var leader = ClientInterceptors.intercept(control, Principals.vouching(gate::principal));
     var client = new ControlClient(leader, node, config.limits().callTimeout());
     var host = Host.read();
     var names = new ServiceNames(random);
@@ -120,9 +120,9 @@ public final class RouteTable {
     table.addAll(new VolumeBackupRoutes(client).operations());
     table.addAll(new MonitorRoutes(monitor).operations(VIEW));
     table.addAll(new DashboardRoutes(client, dashboard).operations());
-    table.addAll(new AuditRoutes(monitor).operations());
-    table.addAll(new UserRoutes(client).operations());
-    table.addAll(new TokenRoutes(client).operations());
+    table.addAll(new AuditEndpoints(monitor).operations());
+    table.addAll(new UserEndpoints(client).operations());
+    table.addAll(new TokenEndpoints(client).operations());
     var lab = System.getenv(LabRoutes.SOCKET_VARIABLE);
     table.addAll(new LabRoutes(lab, node, monitor).operations());
     table.addAll(new RearrangeRoutes(client).operations());
@@ -132,6 +132,6 @@ public final class RouteTable {
             .answers(
                 Reply.view(Struct.class), _ -> Response.json(OpenApi.of(table, config.version()))));
     table.addAll(UnsupportedRoutes.operations());
-    return gateway.routes(table);
+    return gate.routes(table);
   }
 }

@@ -6,7 +6,7 @@ import static dev.skein.api.operation.Operation.operation;
 import com.google.protobuf.Empty;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
 import java.util.List;
@@ -67,7 +67,7 @@ final class UnsupportedRoutes {
 
   private static Operation<?, ?> refused(String route, String action, String message) {
     return operation(route, action, VIEW)
-        .audited(Audit.NEVER)
+        .audited(AuditMode.NEVER)
         .answers(Reply.empty(), _ -> Response.error(501, message));
   }
 

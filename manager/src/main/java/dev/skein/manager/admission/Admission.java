@@ -3,10 +3,15 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.admission.UserAdmission;
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.KindRules;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;

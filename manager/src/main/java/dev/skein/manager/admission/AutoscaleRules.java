@@ -4,6 +4,8 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Duration;
 import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.mutation.DurationRules;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.Ports;
@@ -73,11 +75,11 @@ final class AutoscaleRules {
   }
 
   private static void checkDelay(String name, Duration delay) throws Rejection {
-    Durations.check(name, delay);
+    DurationRules.check(name, delay);
     if (Times.duration(delay).compareTo(DELAY_MAX) > 0) {
       throw invalid(
           "%s of %s is longer than %s",
-          name, Durations.text(Times.duration(delay)), Durations.text(DELAY_MAX));
+          name, DurationRules.text(Times.duration(delay)), DurationRules.text(DELAY_MAX));
     }
   }
 

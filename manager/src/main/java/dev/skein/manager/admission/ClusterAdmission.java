@@ -3,9 +3,14 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.manager.access.admission.ApiPortRules;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.DurationRules;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ContainerSettings;
@@ -44,7 +49,7 @@ record ClusterAdmission(SecureRandom random) {
               : request.getSpec();
       check(spec);
       RoutingRules.checkChange(state, spec.getRouting());
-      ApiRules.checkChange(state, spec);
+      ApiPortRules.checkChange(state, spec);
       updated.setSpec(spec);
       schedule(state, cluster.getSpec(), updated);
       if (request.getSpec().getName().isEmpty()) {
@@ -119,9 +124,9 @@ record ClusterAdmission(SecureRandom random) {
     SpecLimits.checkSize("cluster", spec);
     SpecLimits.checkLabels("cluster", spec.getLabelsMap());
     RoutingRules.check(spec.getRouting());
-    ApiRules.check(spec);
+    ApiPortRules.check(spec);
     var dispatcher = spec.getDispatcher();
-    Durations.checkAtLeast(
+    DurationRules.checkAtLeast(
         "heartbeat period",
         dispatcher.hasHeartbeatPeriod(),
         dispatcher.getHeartbeatPeriod(),
@@ -136,7 +141,7 @@ record ClusterAdmission(SecureRandom random) {
         "TaskDefaults",
         () -> ContainerSettings.check(ContainerSpec.getDefaultInstance(), logDriver));
     var ca = spec.getCaConfig();
-    Durations.checkAtLeast(
+    DurationRules.checkAtLeast(
         "certificate expiry",
         ca.hasNodeCertExpiry(),
         ca.getNodeCertExpiry(),

@@ -1,6 +1,8 @@
 package dev.skein.manager.admission;
 
 import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.state.ChangeSets;

@@ -1,11 +1,13 @@
 package dev.skein.manager.admission;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RegistryAuth;
@@ -23,13 +25,13 @@ import java.util.List;
 final class DeployerAdmission {
   private final Principal principal;
   private final ClusterState state;
-  private final Sight sight;
+  private final ReadScope scope;
   private final DeployerRights deployer;
 
   DeployerAdmission(Principal principal, ClusterState state) {
     this.principal = principal;
     this.state = state;
-    this.sight = Sight.of(principal, state);
+    this.scope = ReadScope.of(principal, state);
     this.deployer = new DeployerRights(principal, state, state);
   }
 
@@ -64,13 +66,13 @@ final class DeployerAdmission {
         yield mutation;
       }
       case Mutation.UpdateService(var request, var now) -> {
-        var id = Lookup.service(sight, request.getRef()).getId();
+        var id = Lookup.service(scope, request.getRef()).getId();
         deployer.checkAsked(SpecCheck.tidied(request.getSpec()));
         yield new Mutation.UpdateService(request.toBuilder().setRef(id).build(), now);
       }
       case Mutation.RemoveService(var request) ->
           new Mutation.RemoveService(
-              request.toBuilder().setRef(Lookup.service(sight, request.getRef()).getId()).build());
+              request.toBuilder().setRef(Lookup.service(scope, request.getRef()).getId()).build());
       case Mutation.CreateObject(var request, _) -> {
         checkNew(kind(request.getObject().getObjectCase().getNumber()), request.getObject());
         yield mutation;
@@ -102,9 +104,9 @@ final class DeployerAdmission {
   private <M extends Message> String own(Kind<M> kind, String ref) throws Rejection {
     var found =
         kind.equals(Kinds.NETWORK)
-            ? kind.in(Kinds.NETWORK.wrap(Lookup.network(sight, ref)))
-            : Lookup.object(sight, kind, ref);
-    if (!sight.mayChangeStack(Stacks.owner(kind, found))) {
+            ? kind.in(Kinds.NETWORK.wrap(Lookup.network(scope, ref)))
+            : Lookup.object(scope, kind, ref);
+    if (!scope.mayChangeStack(Stacks.owner(kind, found))) {
       throw Rejection.forbidden(
           "%s %s is not of your stacks: only an admin may change it", kind, ref);
     }

@@ -3,6 +3,7 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;

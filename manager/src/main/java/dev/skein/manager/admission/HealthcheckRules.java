@@ -2,6 +2,8 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.manager.mutation.DurationRules;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.RuntimeKind;
@@ -52,11 +54,11 @@ final class HealthcheckRules {
   }
 
   private static void checkTimes(Healthcheck check) throws Rejection {
-    Durations.checkZeroOrAtLeast("health-interval", check.getInterval(), SpecLimits.PROBE_MIN);
-    Durations.checkZeroOrAtLeast("health-timeout", check.getTimeout(), SpecLimits.PROBE_MIN);
-    Durations.checkZeroOrAtLeast(
+    DurationRules.checkZeroOrAtLeast("health-interval", check.getInterval(), SpecLimits.PROBE_MIN);
+    DurationRules.checkZeroOrAtLeast("health-timeout", check.getTimeout(), SpecLimits.PROBE_MIN);
+    DurationRules.checkZeroOrAtLeast(
         "health-start-interval", check.getStartInterval(), SpecLimits.PROBE_MIN);
-    Durations.check("health-start-period", check.getStartPeriod());
+    DurationRules.check("health-start-period", check.getStartPeriod());
     if (check.getRetries() < 0 || check.getRetries() > SpecLimits.PROBE_RETRIES) {
       throw invalid(
           "health-retries %d must be between 0 (for the default of 3) and %d",

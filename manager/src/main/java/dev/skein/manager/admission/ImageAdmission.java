@@ -3,6 +3,8 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.fact.ImageUsers;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ImageName;
 import dev.skein.model.Times;

@@ -1,5 +1,7 @@
 package dev.skein.manager.admission;
 
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Principals;

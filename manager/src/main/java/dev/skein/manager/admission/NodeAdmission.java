@@ -6,6 +6,10 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.VolumeGroup;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.DurationRules;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.volume.DrainPlanner;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
@@ -148,14 +152,14 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
       throw invalid(
           "invalid availability %d: use active, pause or drain", spec.getAvailabilityValue());
     }
-    Durations.checkAtLeast(
+    DurationRules.checkAtLeast(
         "ephemeral-after", spec.hasEphemeralAfter(), spec.getEphemeralAfter(), EPHEMERAL_AFTER_MIN);
     if (spec.getEphemeral() && spec.getRole() == NodeRole.NODE_ROLE_MANAGER) {
       throw invalid(
           "a manager cannot be ephemeral, because it counts for the quorum: join as a worker, or"
               + " leave --ephemeral out");
     }
-    Durations.check("drain-deadline", spec.getDrainDeadline());
+    DurationRules.check("drain-deadline", spec.getDrainDeadline());
   }
 
   private void checkDemotion(ClusterState state, Node node) throws Rejection {

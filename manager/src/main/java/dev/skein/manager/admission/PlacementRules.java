@@ -2,6 +2,7 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.schedule.Constraint;
 import dev.skein.manager.plan.schedule.ConstraintException;
 import dev.skein.manager.rpc.Rejection;

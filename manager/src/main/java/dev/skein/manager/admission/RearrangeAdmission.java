@@ -3,6 +3,8 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.plan.rearrange.Movable;
 import dev.skein.manager.plan.rearrange.Rearrangements;

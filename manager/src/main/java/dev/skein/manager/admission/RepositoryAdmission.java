@@ -4,6 +4,10 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.KindRules;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.RepositoryCheck;

@@ -6,6 +6,8 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.mutation.DurationRules;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.LetterCase;
@@ -39,8 +41,8 @@ final class RouteRules {
       }
       var address = UserText.oneLine(Routes.address(route));
       Rejection.validate("route " + address, () -> RouteCheck.check(route));
-      Durations.check("route " + address + ": response-timeout", route.getResponseTimeout());
-      Durations.check("route " + address + ": idle-timeout", route.getIdleTimeout());
+      DurationRules.check("route " + address + ": response-timeout", route.getResponseTimeout());
+      DurationRules.check("route " + address + ": idle-timeout", route.getIdleTimeout());
       if (addresses.put(address, route) != null) {
         throw invalid(
             "route %s is given twice%s", address, route.getFromLabel() ? ", once by a label" : "");

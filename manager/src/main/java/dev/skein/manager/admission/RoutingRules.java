@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Cidr;
 import dev.skein.model.RouteCheck;

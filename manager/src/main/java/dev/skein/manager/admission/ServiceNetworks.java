@@ -7,6 +7,7 @@ import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.FixedAddresses;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Cidr;

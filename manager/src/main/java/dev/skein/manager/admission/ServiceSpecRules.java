@@ -7,6 +7,8 @@ import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.fact.cron.CronException;
 import dev.skein.manager.fact.cron.CronSchedule;
+import dev.skein.manager.mutation.DurationRules;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -173,8 +175,8 @@ final class ServiceSpecRules {
   }
 
   private static void checkUpdate(String which, UpdateConfig config) throws Rejection {
-    Durations.check(which + "-delay", config.getDelay());
-    Durations.check(which + "-monitor", config.getMonitor());
+    DurationRules.check(which + "-delay", config.getDelay());
+    DurationRules.check(which + "-monitor", config.getMonitor());
     if (config.getFailureAction() == FailureAction.UNRECOGNIZED) {
       throw invalid("unknown %s-failure-action %d", which, config.getFailureActionValue());
     }
@@ -187,7 +189,7 @@ final class ServiceSpecRules {
           "%s-max-failure-ratio %s cannot be less than 0 or bigger than 1",
           which, config.getMaxFailureRatio());
     }
-    Durations.checkAtLeast(
+    DurationRules.checkAtLeast(
         which + "-progress-deadline",
         config.hasProgressDeadline(),
         config.getProgressDeadline(),

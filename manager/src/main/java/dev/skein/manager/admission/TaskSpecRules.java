@@ -2,6 +2,8 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.manager.mutation.DurationRules;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.ImageName;
@@ -117,7 +119,7 @@ final class TaskSpecRules {
           "ContainerSpec: the working directory '%s' is invalid: it needs to be an absolute path",
           directory);
     }
-    Durations.check("stop-grace-period", spec.getStopGracePeriod());
+    DurationRules.check("stop-grace-period", spec.getStopGracePeriod());
   }
 
   private static void checkResources(ResourceRequirements resources) throws Rejection {
@@ -152,19 +154,19 @@ final class TaskSpecRules {
       throw invalid(
           "unknown restart condition %d: use none, on-failure or any", policy.getConditionValue());
     }
-    Durations.check("restart-delay", policy.getDelay());
-    Durations.check("restart-window", policy.getWindow());
+    DurationRules.check("restart-delay", policy.getDelay());
+    DurationRules.check("restart-window", policy.getWindow());
     checkBackoff(policy);
     SpecLimits.checkUnsigned("restart-max-attempts", policy.getMaxAttempts());
   }
 
   private static void checkBackoff(RestartPolicy policy) throws Rejection {
-    Durations.check("restart-backoff", policy.getMaxDelay());
+    DurationRules.check("restart-backoff", policy.getMaxDelay());
     var delay = Defaults.restartDelay(policy);
     if (policy.hasMaxDelay() && Times.duration(policy.getMaxDelay()).compareTo(delay) < 0) {
       throw invalid(
           "restart-backoff of %s is shorter than the restart delay of %s that it grows from",
-          Durations.text(Times.duration(policy.getMaxDelay())), Durations.text(delay));
+          DurationRules.text(Times.duration(policy.getMaxDelay())), DurationRules.text(delay));
     }
   }
 }

@@ -4,6 +4,8 @@ import static dev.skein.proto.v1.UpgradeState.UPGRADE_STATE_PREPARING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
 import dev.skein.manager.fact.Upgrades;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Times;

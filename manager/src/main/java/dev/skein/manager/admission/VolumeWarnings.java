@@ -3,6 +3,7 @@ package dev.skein.manager.admission;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;

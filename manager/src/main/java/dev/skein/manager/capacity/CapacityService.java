@@ -1,5 +1,6 @@
 package dev.skein.manager.capacity;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.RearrangeAdmission;
 import dev.skein.manager.plan.pack.UsagePlan;
@@ -7,7 +8,6 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.volume.VolumeQuestions;
-import dev.skein.manager.sight.Sight;
 import dev.skein.manager.usage.DemandReader;
 import dev.skein.manager.usage.Measured;
 import dev.skein.manager.usage.UsageStore;
@@ -176,7 +176,7 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
 
   private ClusterState state() throws StatusException, InterruptedException {
     var state = Answer.await(cluster.read());
-    if (!Sight.current(state).seesAll()) {
+    if (!ReadScope.current(state).seesAll()) {
       throw Rejection.forbidden("capacity covers all stacks: it is for admins, and viewers of all");
     }
     return state;

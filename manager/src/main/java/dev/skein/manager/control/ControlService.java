@@ -1,9 +1,10 @@
 package dev.skein.manager.control;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.CreateRouteAuthority;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.RearrangeAdmission;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.EventFilter;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.Listing;
@@ -17,7 +18,7 @@ import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.stats.StatsView;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
+import dev.skein.manager.rpc.ServerStream;
 import dev.skein.manager.stack.StackRequests;
 import dev.skein.manager.stack.StackViews;
 import dev.skein.proto.v1.ControlGrpc;
@@ -160,8 +161,8 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   // ---- Reading
 
-  private Sight sight() throws StatusException, InterruptedException {
-    return Sight.current(Answer.await(store.read()));
+  private ReadScope sight() throws StatusException, InterruptedException {
+    return ReadScope.current(Answer.await(store.read()));
   }
 
   @Override
@@ -175,13 +176,13 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var sight = sight();
-          var service = Lookup.service(sight, request.getRef());
+          var scope = sight();
+          var service = Lookup.service(scope, request.getRef());
           var now = clock.instant();
-          return sight.redacted(
+          return scope.redacted(
               service,
-              ServiceExplanation.of(sight.state(), service, now).toBuilder()
-                  .addAllSentences(RouteProblems.sentences(sight.state(), service, now))
+              ServiceExplanation.of(scope.state(), service, now).toBuilder()
+                  .addAllSentences(RouteProblems.sentences(scope.state(), service, now))
                   .build());
         });
   }
@@ -192,10 +193,10 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var sight = sight();
-          var service = Lookup.service(sight, request.getRef());
-          return sight.redacted(
-              service, Convergence.of(sight.state(), service, request, clock.instant()));
+          var scope = sight();
+          var service = Lookup.service(scope, request.getRef());
+          return scope.redacted(
+              service, Convergence.of(scope.state(), service, request, clock.instant()));
         });
   }
 
@@ -212,9 +213,9 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   private void sendEvents(EventsRequest request, ServerStream<Event> stream)
       throws StatusException, InterruptedException {
     var filter = new EventFilter(request);
-    var sight = sight();
+    var scope = sight();
     // Without a start, the stream begins after the latest committed entry.
-    var cursor = cursor(request, sight.state().index());
+    var cursor = cursor(request, scope.state().index());
     var told = 0L;
     while (!stream.isCancelled()) {
       if (events.isClosed()) {
@@ -232,7 +233,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         return;
       }
       for (var event : batch) {
-        var shown = sight.shown(event);
+        var shown = scope.shown(event);
         if (shown != null && filter.includes(shown)) {
           stream.send(shown);
         }
@@ -257,11 +258,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var sight = sight();
-          var view = new StatsView(sight, stats.fresh());
+          var scope = sight();
+          var view = new StatsView(scope, stats.fresh());
           return switch (request.getKind()) {
-            case OBJECT_KIND_NODE -> view.of(Lookup.node(sight.state(), request.getRef()));
-            case OBJECT_KIND_SERVICE -> view.of(Lookup.service(sight, request.getRef()));
+            case OBJECT_KIND_NODE -> view.of(Lookup.node(scope.state(), request.getRef()));
+            case OBJECT_KIND_SERVICE -> view.of(Lookup.service(scope, request.getRef()));
             case OBJECT_KIND_UNSPECIFIED -> view.ofCluster();
             default ->
                 throw Rejection.invalid(
@@ -533,9 +534,9 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var sight = sight();
-          if (!Lookup.cluster(sight.state()).hasRouteAuthority()) {
-            if (!sight.seesValues()) {
+          var scope = sight();
+          if (!Lookup.cluster(scope.state()).hasRouteAuthority()) {
+            if (!scope.seesValues()) {
               throw Rejection.notFound(
                   "the cluster has no authority for routes yet: the first route that needs it"
                       + " creates it");

@@ -1,8 +1,8 @@
 package dev.skein.manager.control;
 
 import dev.skein.manager.admission.ImageAdmission;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.proto.v1.Blob;

@@ -1,7 +1,7 @@
 package dev.skein.manager.query;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Task;
 import java.util.Collection;
@@ -17,8 +17,8 @@ public final class ExecTarget {
   /// @param ref `SERVICE` for its first running task, `SERVICE.SLOT`, `SERVICE.NODE`, or a task's
   ///     id
   /// @throws Rejection if there is no such task, or it does not run
-  public static Task find(Sight sight, String ref) throws Rejection {
-    return candidates(sight, ref).stream()
+  public static Task find(ReadScope scope, String ref) throws Rejection {
+    return candidates(scope, ref).stream()
         .filter(
             task ->
                 task.getStatus().hasContainerStatus()
@@ -34,27 +34,27 @@ public final class ExecTarget {
   }
 
   /// The only task of a one-off run.
-  public static Task ofRun(Sight sight, String ref) throws Rejection {
-    var run = Lookup.service(sight, ref);
-    return sight.state().tasksOfService(run.getId()).stream()
+  public static Task ofRun(ReadScope scope, String ref) throws Rejection {
+    var run = Lookup.service(scope, ref);
+    return scope.state().tasksOfService(run.getId()).stream()
         .filter(_ -> run.hasOneOff())
         .findFirst()
         .orElseThrow(() -> Rejection.notFound("run %s not found", ref));
   }
 
-  private static Collection<Task> candidates(Sight sight, String ref) throws Rejection {
-    var state = sight.state();
+  private static Collection<Task> candidates(ReadScope scope, String ref) throws Rejection {
+    var state = scope.state();
     var named = state.serviceByName(ref);
-    if (named != null && sight.sees(named)) {
+    if (named != null && scope.sees(named)) {
       return state.tasksOfService(named.getId());
     }
     var dot = ref.indexOf('.');
     if (dot < 0) {
-      return state.tasks().valuesWithPrefix(ref).stream().anyMatch(sight::sees)
-          ? List.of(Lookup.task(sight, ref))
-          : state.tasksOfService(Lookup.service(sight, ref).getId());
+      return state.tasks().valuesWithPrefix(ref).stream().anyMatch(scope::sees)
+          ? List.of(Lookup.task(scope, ref))
+          : state.tasksOfService(Lookup.service(scope, ref).getId());
     }
-    var service = Lookup.service(sight, ref.substring(0, dot)).getId();
+    var service = Lookup.service(scope, ref.substring(0, dot)).getId();
     var place = ref.substring(dot + 1);
     return place.matches("[0-9]{1,9}")
         ? state.tasksOfSlot(service, Integer.parseInt(place))

@@ -1,8 +1,8 @@
 package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.Filter;
 import dev.skein.state.Commit;
@@ -28,14 +28,14 @@ record KindView<M extends Message>(
       List.of(
           new KindView<>(
               Kinds.NODE,
-              (sight, ref) -> Lookup.node(sight.state(), ref),
-              (sight, filters) -> ObjectFilter.nodes(sight.state(), filters),
+              (scope, ref) -> Lookup.node(scope.state(), ref),
+              (scope, filters) -> ObjectFilter.nodes(scope.state(), filters),
               ObjectView::node,
               Events::node),
           new KindView<>(
               Kinds.SERVICE,
               Lookup::service,
-              (sight, filters) -> ObjectFilter.services(sight.state(), filters),
+              (scope, filters) -> ObjectFilter.services(scope.state(), filters),
               (_, service) -> ObjectView.service(service),
               Events::service),
           new KindView<>(
@@ -43,15 +43,15 @@ record KindView<M extends Message>(
           new KindView<>(
               Kinds.NETWORK,
               Lookup::network,
-              (sight, filters) -> ObjectFilter.networks(sight.state(), filters),
+              (scope, filters) -> ObjectFilter.networks(scope.state(), filters),
               (_, network) -> network,
               Events::network),
           new KindView<>(
               Kinds.CLUSTER,
-              (sight, _) -> Lookup.cluster(sight.state()),
-              (sight, _) ->
+              (scope, _) -> Lookup.cluster(scope.state()),
+              (scope, _) ->
                   new ObjectFilter.Choice<>(
-                      sight.state().objects(Kinds.CLUSTER).values(), _ -> true),
+                      scope.state().objects(Kinds.CLUSTER).values(), _ -> true),
               (_, cluster) -> ObjectView.cluster(cluster),
               Events::named),
           plain(
@@ -68,12 +68,12 @@ record KindView<M extends Message>(
 
   @FunctionalInterface
   interface Finder<M> {
-    M find(Sight sight, String ref) throws Rejection;
+    M find(ReadScope scope, String ref) throws Rejection;
   }
 
   @FunctionalInterface
   interface Chooser<M> {
-    ObjectFilter.Choice<M> choose(Sight sight, List<Filter> filters) throws Rejection;
+    ObjectFilter.Choice<M> choose(ReadScope scope, List<Filter> filters) throws Rejection;
   }
 
   @FunctionalInterface
@@ -97,8 +97,8 @@ record KindView<M extends Message>(
       Kind<M> kind, BiFunction<ObjectView, M, M> shown, Announcer<M> announcer) {
     return new KindView<>(
         kind,
-        (sight, ref) -> Lookup.object(sight, kind, ref),
-        (sight, filters) -> ObjectFilter.of(kind, sight.state(), filters),
+        (scope, ref) -> Lookup.object(scope, kind, ref),
+        (scope, filters) -> ObjectFilter.of(kind, scope.state(), filters),
         shown,
         announcer);
   }

@@ -3,8 +3,8 @@ package dev.skein.manager.query;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.Object;
@@ -29,16 +29,16 @@ public final class Listing {
     void send(ListResponse page) throws InterruptedException;
   }
 
-  private final Sight sight;
+  private final ReadScope scope;
   private final ObjectView view;
   private final Pages pages;
   private ListResponse.Builder page;
   private int pageBytes;
   private boolean sent;
 
-  private Listing(Sight sight, Supplier<List<PeerStatus>> peers, Pages pages) {
-    this.sight = sight;
-    this.view = new ObjectView(sight, peers);
+  private Listing(ReadScope scope, Supplier<List<PeerStatus>> peers, Pages pages) {
+    this.scope = scope;
+    this.view = new ObjectView(scope, peers);
     this.pages = pages;
     this.page = newPage();
   }
@@ -47,13 +47,13 @@ public final class Listing {
   ///
   /// @throws Rejection for an invalid kind or filter
   public static void send(
-      Sight sight, ListRequest request, Supplier<List<PeerStatus>> peers, Pages pages)
+      ReadScope scope, ListRequest request, Supplier<List<PeerStatus>> peers, Pages pages)
       throws Rejection, InterruptedException {
     var kind = Kinds.of(request.getKindValue());
     if (kind == null) {
       throw invalid("cannot list objects of kind %d", request.getKindValue());
     }
-    var listing = new Listing(sight, peers, pages);
+    var listing = new Listing(scope, peers, pages);
     listing.list(KindView.of(kind), request);
     listing.flush(true);
   }
@@ -63,9 +63,9 @@ public final class Listing {
     if (!kind.kind().equals(Kinds.NODE)) {
       refuseGuesses(request);
     }
-    var choice = kind.chooser().choose(sight, request.getFiltersList());
+    var choice = kind.chooser().choose(scope, request.getFiltersList());
     for (var object : choice.candidates()) {
-      if (!sight.sees(kind.kind(), object) || !choice.chosen().test(object)) {
+      if (!scope.sees(kind.kind(), object) || !choice.chosen().test(object)) {
         continue;
       }
       if (object instanceof Task task) {
@@ -84,7 +84,7 @@ public final class Listing {
     for (var filter : request.getFiltersList()) {
       for (var value : filter.getValuesList()) {
         var parts = value.split("=", 2);
-        if (filter.getName().equals("label") && parts.length == 2 && !sight.seesLabel(parts[0])) {
+        if (filter.getName().equals("label") && parts.length == 2 && !scope.seesLabel(parts[0])) {
           throw invalid(
               "viewers can't filter by the value of the label %s: filter by its name alone",
               parts[0]);
@@ -112,6 +112,6 @@ public final class Listing {
   }
 
   private ListResponse.Builder newPage() {
-    return ListResponse.newBuilder().setIndex(sight.state().index());
+    return ListResponse.newBuilder().setIndex(scope.state().index());
   }
 }

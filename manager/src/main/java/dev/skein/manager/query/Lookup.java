@@ -4,10 +4,10 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.notFound;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
@@ -21,20 +21,20 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /// Resolves a user's reference to an object: by id, then by name (exact case first), then by a
-/// unique id prefix. With a [Sight], objects that the caller may not see do not exist.
+/// unique id prefix. With a [ReadScope], objects that the caller may not see do not exist.
 public final class Lookup {
   private static final int MATCHES_SHOWN = 5;
 
   private Lookup() {}
 
   /// Ignores services that are being removed.
-  public static Service service(Sight sight, String ref) throws Rejection {
+  public static Service service(ReadScope scope, String ref) throws Rejection {
     return find(
-        sight.state(), Kinds.SERVICE, ref, each -> !each.getPendingDelete() && sight.sees(each));
+        scope.state(), Kinds.SERVICE, ref, each -> !each.getPendingDelete() && scope.sees(each));
   }
 
   public static Service service(ClusterState state, String ref) throws Rejection {
-    return service(Sight.all(state), ref);
+    return service(ReadScope.all(state), ref);
   }
 
   /// Also matches hostnames, which several nodes may share.
@@ -54,32 +54,32 @@ public final class Lookup {
     return only(Kinds.NODE, ref, exact.isEmpty() ? named : exact);
   }
 
-  public static Task task(Sight sight, String ref) throws Rejection {
-    return object(sight, Kinds.TASK, ref);
+  public static Task task(ReadScope scope, String ref) throws Rejection {
+    return object(scope, Kinds.TASK, ref);
   }
 
   /// Includes the predefined networks, and ignores those that are being removed.
-  public static Network network(Sight sight, String ref) throws Rejection {
-    var found = NetworkCatalog.matching(sight.state(), ref);
+  public static Network network(ReadScope scope, String ref) throws Rejection {
+    var found = NetworkCatalog.matching(scope.state(), ref);
     return only(
         Kinds.NETWORK,
         ref,
-        found.stream().filter(each -> sight.sees(Kinds.NETWORK, each)).toList());
+        found.stream().filter(each -> scope.sees(Kinds.NETWORK, each)).toList());
   }
 
   public static Network network(ClusterState state, String ref) throws Rejection {
-    return network(Sight.all(state), ref);
+    return network(ReadScope.all(state), ref);
   }
 
   /// Finds an object of any other kind.
-  public static <M extends Message> M object(Sight sight, Kind<M> kind, String ref)
+  public static <M extends Message> M object(ReadScope scope, Kind<M> kind, String ref)
       throws Rejection {
-    return find(sight.state(), kind, ref, each -> sight.sees(kind, each));
+    return find(scope.state(), kind, ref, each -> scope.sees(kind, each));
   }
 
   public static <M extends Message> M object(ClusterState state, Kind<M> kind, String ref)
       throws Rejection {
-    return object(Sight.all(state), kind, ref);
+    return object(ReadScope.all(state), kind, ref);
   }
 
   private static <M extends Message> M find(

@@ -1,12 +1,12 @@
 package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.proto.v1.Config;
@@ -125,13 +125,13 @@ final class ObjectFilter {
                 && (memberships.isEmpty() || memberships.contains(true)));
   }
 
-  static Choice<Task> tasks(Sight sight, List<Filter> list) throws Rejection {
-    var state = sight.state();
+  static Choice<Task> tasks(ReadScope scope, List<Filter> list) throws Rejection {
+    var state = scope.state();
     var filters = new Filters(list, TASK);
     var services = new HashSet<String>();
     for (var ref : filters.of("service")) {
       // An id also finds a service that is being removed: its tasks are still draining.
-      services.add(sight.sees(state.service(ref)) ? ref : Lookup.service(sight, ref).getId());
+      services.add(scope.sees(state.service(ref)) ? ref : Lookup.service(scope, ref).getId());
     }
     var nodes = new HashSet<String>();
     for (var ref : filters.of("node")) {

@@ -1,13 +1,13 @@
 package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.network.NetworkMembers;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodeStates;
@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Shows stored objects to readers: adds computed fields and removes secrets. Made for one request.
 public final class ObjectView {
-  private final Sight sight;
+  private final ReadScope scope;
   private final ClusterState state;
   // Most tasks share their specs.
   private final IdentityHashMap<TaskSpec, TaskSpec> specs = new IdentityHashMap<>();
@@ -47,14 +47,14 @@ public final class ObjectView {
 
   /// @param peers asked only for a manager's node
   public ObjectView(ClusterState state, Supplier<List<PeerStatus>> peers) {
-    this(Sight.all(state), peers);
+    this(ReadScope.all(state), peers);
   }
 
   /// For a caller who may not see everything.
-  public ObjectView(Sight sight, Supplier<List<PeerStatus>> peers) {
-    this.sight = sight;
+  public ObjectView(ReadScope scope, Supplier<List<PeerStatus>> peers) {
+    this.scope = scope;
     this.peers = peers;
-    this.state = sight.state();
+    this.state = scope.state();
     this.waitReasons = new WaitReasons(state);
   }
 
@@ -68,8 +68,8 @@ public final class ObjectView {
   }
 
   private <M extends Message> GetResponse get(KindView<M> kind, String ref) throws Rejection {
-    var object = kind.finder().find(sight, ref);
-    if (!sight.sees(kind.kind(), object)) {
+    var object = kind.finder().find(scope, ref);
+    if (!scope.sees(kind.kind(), object)) {
       throw Rejection.notFound("%s %s not found", kind.kind(), ref);
     }
     var response = GetResponse.newBuilder().setIndex(state.index());
@@ -82,12 +82,12 @@ public final class ObjectView {
   }
 
   <M extends Message> dev.skein.proto.v1.Object shown(KindView<M> kind, M object) {
-    return kind.kind().wrap(sight.redacted(kind.shown().apply(this, object)));
+    return kind.kind().wrap(scope.redacted(kind.shown().apply(this, object)));
   }
 
   /// One-off containers belong to no service, and are for admins.
   private boolean seesMember(String serviceId) {
-    return sight.isAdmin() || sight.sees(state.service(serviceId));
+    return scope.isAdmin() || scope.sees(state.service(serviceId));
   }
 
   /// Adds the manager's leadership and reachability, as the leader sees them.
@@ -184,11 +184,11 @@ public final class ObjectView {
             task.getAttachmentsList().stream()
                 .map(each -> networks.get(each.getNetworkId()))
                 .filter(Objects::nonNull)
-                .filter(network -> sight.sees(Kinds.NETWORK, network))
-                .map(sight::redacted)
+                .filter(network -> scope.sees(Kinds.NETWORK, network))
+                .map(scope::redacted)
                 .toList())
         .setServiceName(service.getSpec().getName())
-        .setSpec(specs.computeIfAbsent(spec, sight::redacted))
+        .setSpec(specs.computeIfAbsent(spec, scope::redacted))
         .build();
   }
 

@@ -1,10 +1,10 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.ShippedMounts;
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Networks;

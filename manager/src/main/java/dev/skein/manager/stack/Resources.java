@@ -3,9 +3,9 @@ package dev.skein.manager.stack;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.FileReference;

@@ -4,8 +4,8 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Admitted;
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Change;
 import dev.skein.state.ChangeSets;

@@ -2,12 +2,12 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.DiskWarnings;
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.schedule.Sharers;
-import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;

@@ -1,9 +1,9 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
-import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.volume.VolumeQuestions;
 import dev.skein.model.Features;

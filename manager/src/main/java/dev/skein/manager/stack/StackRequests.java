@@ -1,11 +1,11 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.admission.Admitted;
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
@@ -60,7 +60,7 @@ public record StackRequests(
     // With one time for all steps, a task that this request has caused is not run again.
     var now = clock.instant();
     while (true) {
-      var step = new StopStart(Sight.current(Answer.await(store.read())), request, now);
+      var step = new StopStart(ReadScope.current(Answer.await(store.read())), request, now);
       if (step.changes().isEmpty()) {
         return step.answer().addAllWarnings(warnings).build();
       }
@@ -68,7 +68,7 @@ public record StackRequests(
           state ->
               new Admitted(
                   request.getStack(),
-                  new StopStart(Sight.of(principal, state), request, now).changes(),
+                  new StopStart(ReadScope.of(principal, state), request, now).changes(),
                   List.of());
       warnings.addAll(mutations.commit(change).admitted().warnings());
     }
@@ -80,7 +80,7 @@ public record StackRequests(
     Mutation.ForDeployers change =
         state -> StackRuns.create(state, principal, request, ids, clock.instant());
     var admitted = mutations.commit(change).admitted();
-    return StackRuns.status(Sight.current(Answer.await(store.read())), admitted.id())
+    return StackRuns.status(ReadScope.current(Answer.await(store.read())), admitted.id())
         .addAllWarnings(admitted.warnings())
         .build();
   }
@@ -91,13 +91,13 @@ public record StackRequests(
         state ->
             new Admitted(
                 request.getId(),
-                StackRuns.renewal(Sight.of(principal, state), request, clock.instant()),
+                StackRuns.renewal(ReadScope.of(principal, state), request, clock.instant()),
                 List.of());
     var state = Answer.await(store.read());
     if (!change.decide(state).changes().isEmpty()) {
       mutations.commit(change);
     }
-    return StackRuns.status(Sight.of(principal, state), request.getId()).build();
+    return StackRuns.status(ReadScope.of(principal, state), request.getId()).build();
   }
 
   private static Principal deployer() throws Rejection {

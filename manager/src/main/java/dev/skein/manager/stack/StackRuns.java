@@ -1,20 +1,20 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.admission.Admitted;
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.NodePaths;
 import dev.skein.model.NodeStates;
@@ -248,9 +248,10 @@ final class StackRuns {
   }
 
   /// Starts the task if that is asked for, and extends the lease once a third of it has passed.
-  static List<Change> renewal(Sight sight, RenewRunRequest request, Instant now) throws Rejection {
-    var task = ExecTarget.ofRun(sight, request.getId());
-    var run = Lookup.service(sight, request.getId()).toBuilder();
+  static List<Change> renewal(ReadScope scope, RenewRunRequest request, Instant now)
+      throws Rejection {
+    var task = ExecTarget.ofRun(scope, request.getId());
+    var run = Lookup.service(scope, request.getId()).toBuilder();
     var starts = request.getStart() && task.getDesiredState() == TaskState.TASK_STATE_READY;
     var left = now.until(Times.instant(run.getOneOff().getExpiresAt()));
     if (!starts && left.compareTo(LEASE.minus(LEASE.dividedBy(3))) > 0) {
@@ -263,12 +264,12 @@ final class StackRuns {
         : List.of(renewed);
   }
 
-  static RunStatus.Builder status(Sight sight, String id) throws Rejection {
-    var run = Lookup.service(sight, id);
+  static RunStatus.Builder status(ReadScope scope, String id) throws Rejection {
+    var run = Lookup.service(scope, id);
     var task =
-        sight.redacted(new WaitReasons(sight.state()).explained(ExecTarget.ofRun(sight, id)));
+        scope.redacted(new WaitReasons(scope.state()).explained(ExecTarget.ofRun(scope, id)));
     var status = task.getStatus().toBuilder();
-    if (!TaskStates.isTerminal(status.getState()) && Lineage.isLost(task, sight.state())) {
+    if (!TaskStates.isTerminal(status.getState()) && Lineage.isLost(task, scope.state())) {
       status.setState(TaskState.TASK_STATE_ORPHANED).setErr("its node is down");
     }
     return RunStatus.newBuilder()

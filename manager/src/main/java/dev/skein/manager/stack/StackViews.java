@@ -1,8 +1,8 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackHistory;
@@ -22,8 +22,8 @@ public final class StackViews {
   private StackViews() {}
 
   /// The stacks that the caller sees.
-  public static StackList list(Sight sight) {
-    var state = sight.state();
+  public static StackList list(ReadScope scope) {
+    var state = scope.state();
     var stacks = new TreeMap<String, StackSummary.Builder>();
     Function<String, StackSummary.Builder> named = name -> StackSummary.newBuilder().setName(name);
     Stacks.counts(state, Kinds.SERVICE)
@@ -37,16 +37,16 @@ public final class StackViews {
           .setUpdatedAt(stack.getUpdatedAt());
     }
     var list = StackList.newBuilder();
-    stacks.keySet().removeIf(name -> !sight.seesStack(name));
+    stacks.keySet().removeIf(name -> !scope.seesStack(name));
     stacks.values().forEach(list::addStacks);
     return list.build();
   }
 
   /// Returns the status of a revision, as the caller may read it.
-  public static StackStatus status(Sight sight, StackRequest request, Instant now)
+  public static StackStatus status(ReadScope scope, StackRequest request, Instant now)
       throws Rejection {
-    var state = sight.state();
-    var stack = stack(sight, request.getName());
+    var state = scope.state();
+    var stack = stack(scope, request.getName());
     var revision =
         request.getRevision() == 0 ? Stacks.latest(stack) : revision(stack, request.getRevision());
     var status =
@@ -71,12 +71,12 @@ public final class StackViews {
           status.setMessage("revision %d has taken over".formatted(revision.getNumber() + 1));
       case DEPLOYMENT_STATE_DEPLOYED, DEPLOYMENT_STATE_UNSPECIFIED, UNRECOGNIZED -> {}
     }
-    return sight.redacted(stack, status.build());
+    return scope.redacted(stack, status.build());
   }
 
   /// Returns the revisions, as the caller may read them.
-  public static StackHistory history(Sight sight, String name) throws Rejection {
-    var stack = stack(sight, name);
+  public static StackHistory history(ReadScope scope, String name) throws Rejection {
+    var stack = stack(scope, name);
     var history = StackHistory.newBuilder();
     for (var revision : stack.getRevisionsList()) {
       history
@@ -88,14 +88,14 @@ public final class StackViews {
           .setUser(revision.getUser())
           .setRestores(revision.getRestores());
     }
-    return sight.redacted(stack, history.build());
+    return scope.redacted(stack, history.build());
   }
 
-  private static Stack stack(Sight sight, String name) throws Rejection {
-    if (!sight.seesStack(name)) {
+  private static Stack stack(ReadScope scope, String name) throws Rejection {
+    if (!scope.seesStack(name)) {
       throw Rejection.notFound("stack %s not found", name);
     }
-    return stack(sight.state(), name);
+    return stack(scope.state(), name);
   }
 
   static Stack stack(ClusterState state, String name) throws Rejection {

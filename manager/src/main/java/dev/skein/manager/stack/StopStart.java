@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.Canary;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
@@ -9,7 +10,6 @@ import dev.skein.manager.fact.Updates;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
@@ -45,16 +45,16 @@ final class StopStart {
   private final List<Change> changes = new ArrayList<>();
   private final StopStartResponse.Builder answer = StopStartResponse.newBuilder();
 
-  StopStart(Sight sight, StopStartRequest request, Instant now) throws Rejection {
-    this.state = sight.state();
+  StopStart(ReadScope scope, StopStartRequest request, Instant now) throws Rejection {
+    this.state = scope.state();
     this.request = request;
     this.now = now;
     var name = request.getStack();
-    if (request.getServicesCount() == 0 && !name.isEmpty() && sight.seesStack(name)) {
+    if (request.getServicesCount() == 0 && !name.isEmpty() && scope.seesStack(name)) {
       chosen.putAll(Stacks.members(state, Kinds.SERVICE, name));
     }
     for (var ref : request.getServicesList()) {
-      var service = Lookup.service(sight, ref);
+      var service = Lookup.service(scope, ref);
       if (service.hasOneOff()) {
         throw Rejection.precondition("service %s is a one-off run: it can only be removed", ref);
       }
@@ -63,7 +63,7 @@ final class StopStart {
     if (chosen.isEmpty()) {
       throw Rejection.notFound("stack %s not found", name);
     }
-    var stack = sight.seesStack(name) ? state.byName(Kinds.STACK, name) : null;
+    var stack = scope.seesStack(name) ? state.byName(Kinds.STACK, name) : null;
     if (stack != null) {
       for (var each : Stacks.definition(state, Stacks.latest(stack)).getServicesList()) {
         dependencies.put(each.getSpec().getName(), each.getDependsOnList());

@@ -1,10 +1,10 @@
 package dev.skein.manager.usage;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Measure;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.UsageCopies;
@@ -45,41 +45,42 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
 
   @Override
   public void read(UsageQuery query, StreamObserver<UsageHistory> observer) {
-    Answer.to(observer, () -> history(query, Sight.current(Answer.await(cluster.read()))));
+    Answer.to(observer, () -> history(query, ReadScope.current(Answer.await(cluster.read()))));
   }
 
-  UsageHistory history(UsageQuery query, Sight sight) throws StatusException, InterruptedException {
+  UsageHistory history(UsageQuery query, ReadScope scope)
+      throws StatusException, InterruptedException {
     var range = query.getRangeSeconds();
     if (range < 1 || range > Tier.HOUR.kept) {
       throw Rejection.invalid("the range must be from 1 to %d seconds", Tier.HOUR.kept);
     }
-    var chart = new Chart(store, ids(query, sight), clock.instant().getEpochSecond());
+    var chart = new Chart(store, ids(query, scope), clock.instant().getEpochSecond());
     var measures =
-        query.hasService() || query.hasStack() || sight.seesAll() ? Measure.ALL : OF_MACHINES;
+        query.hasService() || query.hasStack() || scope.seesAll() ? Measure.ALL : OF_MACHINES;
     var history = inTurn(() -> chart.read(range, measures));
     var trouble = store.trouble();
     if (!trouble.isEmpty()) {
       history.setWarning(
           "the leader can't store the history of usage: "
-              + (sight.isAdmin() ? trouble : "tell an admin"));
+              + (scope.isAdmin() ? trouble : "tell an admin"));
     }
     return history.build();
   }
 
-  private static List<String> ids(UsageQuery query, Sight sight) throws Rejection {
-    var state = sight.state();
+  private static List<String> ids(UsageQuery query, ReadScope scope) throws Rejection {
+    var state = scope.state();
     return switch (query.getOfCase()) {
-      case SERVICE -> List.of(Lookup.service(sight, query.getService()).getId());
-      case STACK -> servicesOf(query.getStack(), sight);
+      case SERVICE -> List.of(Lookup.service(scope, query.getService()).getId());
+      case STACK -> servicesOf(query.getStack(), scope);
       case NODE -> List.of(Lookup.node(state, query.getNode()).getId());
       case OF_NOT_SET -> List.of(Lookup.cluster(state).getId());
     };
   }
 
-  private static List<String> servicesOf(String stack, Sight sight) throws Rejection {
-    var services = Stacks.members(sight.state(), Kinds.SERVICE, stack).values();
-    var exists = !services.isEmpty() || sight.state().byName(Kinds.STACK, stack) != null;
-    if (stack.isEmpty() || !exists || !sight.seesStack(stack)) {
+  private static List<String> servicesOf(String stack, ReadScope scope) throws Rejection {
+    var services = Stacks.members(scope.state(), Kinds.SERVICE, stack).values();
+    var exists = !services.isEmpty() || scope.state().byName(Kinds.STACK, stack) != null;
+    if (stack.isEmpty() || !exists || !scope.seesStack(stack)) {
       throw Rejection.notFound("stack %s not found", stack);
     }
     return services.stream().map(Service::getId).toList();

@@ -1,11 +1,11 @@
 package dev.skein.manager.view;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Load;
@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 /// All that one answer is made of, as one caller may see it. It works out each part at most once,
 /// when that is first needed. Owned by one thread.
 final class Survey {
-  final Sight sight;
+  final ReadScope sight;
   final ClusterState state;
   final Instant now;
 
@@ -42,9 +42,9 @@ final class Survey {
   private final Map<String, Map<String, TaskStats>> tasksByNode = new HashMap<>();
 
   /// @param stats the nodes' fresh reports, by node id
-  Survey(Sight sight, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
-    this.sight = sight;
-    this.state = sight.state();
+  Survey(ReadScope scope, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
+    this.sight = scope;
+    this.state = scope.state();
     this.stats = stats;
     this.peers = peers;
     this.now = now;

@@ -5,11 +5,11 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
+import dev.skein.manager.access.read.Redaction;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Redaction;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Event;

@@ -1,11 +1,11 @@
 package dev.skein.manager.view;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.DrainPreview;
 import dev.skein.proto.v1.NodeRows;
@@ -133,8 +133,8 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
     Answer.to(
         observer,
         () -> {
-          var sight = Sight.current(Answer.await(store.read()));
-          return work.with(new Survey(sight, stats.fresh(), peers.get(), clock.instant()));
+          var scope = ReadScope.current(Answer.await(store.read()));
+          return work.with(new Survey(scope, stats.fresh(), peers.get(), clock.instant()));
         });
   }
 }

@@ -1,14 +1,15 @@
 package dev.skein.manager.volume;
 
 import com.google.protobuf.Empty;
-import dev.skein.manager.admission.Admitted;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.DiskWarnings;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.query.ExecTarget;
@@ -16,7 +17,6 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.volume.VolumeQuestions;
-import dev.skein.manager.sight.Sight;
 import dev.skein.manager.stack.StackBinds;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.BindQuery;
@@ -92,8 +92,8 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   private ClusterVolumeList list(ClusterVolumeQuery query)
       throws StatusException, InterruptedException {
-    var sight = sight();
-    var state = sight.state();
+    var scope = sight();
+    var state = scope.state();
     var only = query.getNode().isEmpty() ? null : Lookup.node(state, query.getNode());
     var members = only == null ? List.copyOf(state.nodes().values()) : List.of(only);
     var found = questions.inventories(members, List.of(), VolumeFinder.PATIENCE);
@@ -101,7 +101,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     if (only == null) {
       nodes.addAll(ClaimHolders.of(state));
     }
-    var rows = new VolumeRows(state, sight.isAdmin(), clock.instant());
+    var rows = new VolumeRows(state, scope.isAdmin(), clock.instant());
     var list = ClusterVolumeList.newBuilder();
     found.problems().values().forEach(why -> list.addWarnings("volumes may be missing of " + why));
     nodes.stream()
@@ -157,7 +157,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
       throws StatusException, InterruptedException {
     Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
     var state = read();
-    var task = ExecTarget.find(Sight.all(state), request.getTask());
+    var task = ExecTarget.find(ReadScope.all(state), request.getTask());
     var named = state.serviceByName(request.getTask());
     if (named != null
         && state.tasksOfService(named.getId()).stream().filter(TaskStates::isLive).count() > 1) {
@@ -223,8 +223,8 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   }
 
   private VolumeJobList jobs(String ref) throws StatusException, InterruptedException {
-    var sight = sight();
-    var state = sight.state();
+    var scope = sight();
+    var state = scope.state();
     var jobs =
         ref.isEmpty()
             ? state.objects(Kinds.VOLUME_JOB).values()
@@ -238,7 +238,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
         if (told != null && !status.hasProgress()) {
           status.setProgress(told);
         }
-        list.addJobs(sight.isAdmin() ? status : withoutValues(status));
+        list.addJobs(scope.isAdmin() ? status : withoutValues(status));
       }
     }
     if (list.getJobsCount() < jobs.size()) {
@@ -294,13 +294,13 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     return Empty.getDefaultInstance();
   }
 
-  private Sight sight() throws StatusException, InterruptedException {
-    var sight = Sight.current(read());
-    if (!sight.seesAll()) {
+  private ReadScope sight() throws StatusException, InterruptedException {
+    var scope = ReadScope.current(read());
+    if (!scope.seesAll()) {
       throw Rejection.forbidden(
           "the cluster's volumes are for admins, and for viewers of all stacks");
     }
-    return sight;
+    return scope;
   }
 
   private ClusterState read() throws StatusException, InterruptedException {

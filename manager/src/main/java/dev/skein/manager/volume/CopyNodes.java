@@ -1,11 +1,11 @@
 package dev.skein.manager.volume;
 
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.fact.VolumeReferences;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.volume.VolumeQuestions;

@@ -1,10 +1,10 @@
 package dev.skein.manager.volume;
 
-import dev.skein.manager.admission.Admitted;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.rearrange.Movable;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.reap.VersionPlanner;
 import dev.skein.manager.query.Lookup;

@@ -3,6 +3,8 @@ package dev.skein.manager.admission;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.fact.ImageUsers;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.volume.MachineWorld;
 import dev.skein.manager.rpc.Rejection;

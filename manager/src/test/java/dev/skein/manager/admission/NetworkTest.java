@@ -4,6 +4,7 @@ import static dev.skein.manager.plan.World.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.ObjectView;

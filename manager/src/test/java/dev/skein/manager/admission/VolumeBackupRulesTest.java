@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.volume.VolumeWorld;
 import dev.skein.manager.rpc.Rejection;

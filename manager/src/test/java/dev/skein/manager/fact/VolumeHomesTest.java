@@ -3,7 +3,7 @@ package dev.skein.manager.fact;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.claim.ClaimPlanner;
 import dev.skein.manager.plan.pack.ReservationPacking;

@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.GlobalMode;
@@ -161,7 +161,7 @@ class ObjectFilterTest {
     var request =
         ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_SERVICE).setWithStatus(true);
     var pages = new ArrayList<ListResponse>();
-    Listing.send(Sight.all(STATE), request.build(), List::of, pages::add);
+    Listing.send(ReadScope.all(STATE), request.build(), List::of, pages::add);
     var agent = pages.getFirst().getServiceStatuses(0);
     assertThat(agent.getRunningTasks()).isEqualTo(1);
     assertThat(agent.getDesiredTasks()).isEqualTo(1);
@@ -185,7 +185,7 @@ class ObjectFilterTest {
     var request =
         ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_SERVICE).setWithStatus(true);
     var pages = new ArrayList<ListResponse>();
-    Listing.send(Sight.all(store.state()), request.build(), List::of, pages::add);
+    Listing.send(ReadScope.all(store.state()), request.build(), List::of, pages::add);
     assertThat(pages.getFirst().getServiceStatuses(0).getRunningTasks()).isZero();
     var web = pages.getFirst().getServiceStatuses(1);
     assertThat(web.getRunningTasks()).isEqualTo(1);
@@ -234,7 +234,7 @@ class ObjectFilterTest {
       }
     }
     var pages = new ArrayList<ListResponse>();
-    Listing.send(Sight.all(state), request.build(), List::of, pages::add);
+    Listing.send(ReadScope.all(state), request.build(), List::of, pages::add);
     return pages;
   }
 

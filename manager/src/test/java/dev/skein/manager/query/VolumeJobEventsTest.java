@@ -2,11 +2,11 @@ package dev.skein.manager.query;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.volume.VolumeWorld;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UserRole;
@@ -43,7 +43,7 @@ class VolumeJobEventsTest {
             Map.of("name", "data", "job", "backup", "state", "failed", "err", "no space"));
     var viewer = Principal.newBuilder().setRole(UserRole.USER_ROLE_VIEWER);
     var first = events.getFirst();
-    assertThat(Sight.of(viewer.build(), world.state()).shown(first)).isEqualTo(first);
-    assertThat(Sight.of(viewer.addStacks("shop").build(), world.state()).shown(first)).isNull();
+    assertThat(ReadScope.of(viewer.build(), world.state()).shown(first)).isEqualTo(first);
+    assertThat(ReadScope.of(viewer.addStacks("shop").build(), world.state()).shown(first)).isNull();
   }
 }

@@ -6,15 +6,15 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.ImageAdmission;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskTemplates;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ExecTarget;
-import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
@@ -305,7 +305,7 @@ class DeployerTest extends StackWorld {
     for (var ref : List.of("shop_db_main", id, id.substring(0, 6))) {
       notFound(() -> removeByHand(ref));
       notFound(() -> update(UpdateServiceRequest.newBuilder().setRef(ref).setRollback(true)));
-      notFound(() -> ExecTarget.find(Sight.of(caller(), world.state()), ref));
+      notFound(() -> ExecTarget.find(ReadScope.of(caller(), world.state()), ref));
     }
     notFound(() -> admission().remove(world.state(), "shop_db"));
     inFile("shop_web", "");

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.RouteText;
 import dev.skein.proto.v1.Config;

@@ -9,10 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.fact.ServiceImages;
 import dev.skein.manager.fact.Stacks;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.FieldChange;
@@ -130,7 +130,7 @@ class StackAdmissionTest extends StackWorld {
     createByHand(docker);
     world.passWorking(ofSeconds(10));
     var task = task("web").getId();
-    assertThat(StackViews.list(Sight.all(world.state())).getStacksList())
+    assertThat(StackViews.list(ReadScope.all(world.state())).getStacksList())
         .containsExactly(StackSummary.newBuilder().setName("shop").setServices(1).build());
 
     entry("added");

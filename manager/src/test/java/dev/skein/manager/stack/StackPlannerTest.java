@@ -14,9 +14,9 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.sight.Sight;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.ObjectKind;
@@ -327,7 +327,7 @@ class StackPlannerTest extends StackWorld {
         RemoveObjectRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_SECRET).setRef("key");
     admit(new Mutation.RemoveObject(removal.build()));
     world.work();
-    assertThat(StackViews.list(Sight.all(world.state())).getStacksList()).isEmpty();
+    assertThat(StackViews.list(ReadScope.all(world.state())).getStacksList()).isEmpty();
     world.pass(StackPlanner.UPLOAD_TIME);
     assertThat(world.state().objects(Kinds.STACK_DEFINITION).values()).isEmpty();
   }
@@ -344,7 +344,7 @@ class StackPlannerTest extends StackWorld {
       deploy();
     }
     assertThat(status(12).getState()).isEqualTo(DEPLOYMENT_STATE_SUPERSEDED);
-    assertThat(StackViews.history(Sight.all(world.state()), "shop").getRevisionsList())
+    assertThat(StackViews.history(ReadScope.all(world.state()), "shop").getRevisionsList())
         .extracting(RevisionSummary::getRevision)
         .containsExactly(1L, 4L, 5L, 6L, 7L, 8L, 9L, 10L, 11L, 12L, 13L);
     world.passWorking(ofMinutes(2));

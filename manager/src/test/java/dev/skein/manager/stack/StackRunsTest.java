@@ -4,9 +4,9 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeState;
@@ -27,7 +27,7 @@ final class StackRunsTest extends StackWorld {
     admitted.changes().forEach(world::change);
     world.passWorking(ofSeconds(1));
     var start = RenewRunRequest.newBuilder().setId(admitted.id()).setStart(true).build();
-    StackRuns.renewal(Sight.all(world.state()), start, world.now()).forEach(world::change);
+    StackRuns.renewal(ReadScope.all(world.state()), start, world.now()).forEach(world::change);
     world.passWorking(ofSeconds(1));
     return admitted.id();
   }

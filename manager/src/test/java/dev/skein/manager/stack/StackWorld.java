@@ -8,12 +8,12 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.model.TaskStates;
@@ -198,7 +198,7 @@ abstract class StackWorld {
 
   StackStatus status(long revision) throws Rejection {
     var request = StackRequest.newBuilder().setName("shop").setRevision(revision);
-    return StackViews.status(Sight.all(world.state()), request.build(), world.now());
+    return StackViews.status(ReadScope.all(world.state()), request.build(), world.now());
   }
 
   List<String> names() {

@@ -5,9 +5,9 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.StackServiceState;
@@ -24,7 +24,7 @@ final class StopStartTest extends StackWorld {
             .setStack("shop")
             .setStart(start)
             .addAllServices(List.of(names));
-    var step = new StopStart(Sight.all(world.state()), request.build(), world.now());
+    var step = new StopStart(ReadScope.all(world.state()), request.build(), world.now());
     step.changes().forEach(world::change);
     return step.answer().build();
   }

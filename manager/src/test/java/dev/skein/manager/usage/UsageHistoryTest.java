@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.Measure;
 import dev.skein.proto.v1.NodeStats;
@@ -303,11 +303,11 @@ class UsageHistoryTest {
     var service =
         new UsageService(new InMemoryStore(), store, () -> Instant.ofEpochSecond(now + 2));
     var deployer = Principal.newBuilder().setRole(UserRole.USER_ROLE_DEPLOYER);
-    var stranger = Sight.of(deployer.addStacks("other").build(), world.state());
-    var owner = Sight.of(deployer.addStacks("shop").build(), world.state());
+    var stranger = ReadScope.of(deployer.addStacks("other").build(), world.state());
+    var owner = ReadScope.of(deployer.addStacks("shop").build(), world.state());
     var query = UsageQuery.newBuilder().setRangeSeconds(300);
 
-    assertThat(service.history(query.build(), Sight.all(world.state())).getRequestsList())
+    assertThat(service.history(query.build(), ReadScope.all(world.state())).getRequestsList())
         .endsWith(1.0);
     var nodes = service.history(query.build(), owner);
     assertThat(nodes.getMemoryBytesList()).endsWith(Measure.GAP, 200.0, 200.0);

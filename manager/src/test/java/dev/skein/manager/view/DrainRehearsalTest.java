@@ -2,8 +2,8 @@ package dev.skein.manager.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.plan.volume.MachineWorld;
-import dev.skein.manager.sight.Sight;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -19,7 +19,7 @@ class DrainRehearsalTest {
     lab.start(MachineWorld.machine("erp", "disk"));
     lab.join("a", _ -> {});
     var state = lab.world.state();
-    var survey = new Survey(Sight.all(state), Map.of(), List.of(), lab.world.now());
+    var survey = new Survey(ReadScope.all(state), Map.of(), List.of(), lab.world.now());
 
     var preview =
         new DrainRehearsal(survey, Objects.requireNonNull(state.node("z")), true).preview();

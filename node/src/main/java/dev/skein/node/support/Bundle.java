@@ -3,7 +3,7 @@ package dev.skein.node.support;
 import com.google.protobuf.Message;
 import dev.skein.api.backend.NodeSupport;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.manager.sight.Redaction;
+import dev.skein.manager.access.read.Redaction;
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.state.ClusterState;

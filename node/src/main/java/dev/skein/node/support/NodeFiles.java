@@ -9,7 +9,7 @@ import dev.skein.api.backend.Monitor;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.log.DaemonLog;
-import dev.skein.manager.sight.Redaction;
+import dev.skein.manager.access.read.Redaction;
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.worker.WorkerNode;
 import java.io.IOException;

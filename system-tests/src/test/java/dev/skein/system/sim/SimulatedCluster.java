@@ -2,7 +2,7 @@ package dev.skein.system.sim;
 
 import com.google.errorprone.annotations.FormatMethod;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.rpc.Rejection;

@@ -1,8 +1,8 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.admission.Mutation.CreateObject;
-import dev.skein.manager.admission.Mutation.RemoveObject;
 import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.mutation.Mutation.CreateObject;
+import dev.skein.manager.mutation.Mutation.RemoveObject;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.NetworkAttachment;

@@ -1,8 +1,8 @@
 package dev.skein.system.sim;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.admission.Mutation.RemoveService;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.Mutation.RemoveService;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.StackAdmission;
 import dev.skein.model.TaskStates;

@@ -15,7 +15,7 @@ import dev.skein.api.http.Client;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
@@ -86,7 +86,7 @@ public record ContainerRoutes(
         operation("POST /containers/{id}/kill?signal&t", "container.kill", ADMIN)
             .answersEmpty(204, request -> containers.call().kill(signal(request))),
         operation("POST /containers/{id}/wait?condition", "container.wait", ADMIN)
-            .audited(Audit.NEVER)
+            .audited(AuditMode.NEVER)
             .answers(Reply.lines(ContainerExit.class), this::await),
         operation("POST /containers/{id}/rename?name", "container.rename", ADMIN)
             .answersEmpty(204, this::rename),

@@ -13,7 +13,7 @@ import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
 import dev.skein.api.route.log.LogStream;
@@ -84,10 +84,10 @@ public final class ExecRoutes {
             .answers(Reply.created(CreatedCopy.class), this::createCopy),
         operation("POST /exec/{id}/start", "exec.start", DEPLOY)
             .takes(ExecStart.class, ExecRoutes::readStart)
-            .audited(Audit.about(this::started))
+            .audited(AuditMode.about(this::started))
             .answers(LogStream.FRAMES.or(101), this::start),
         operation("POST /exec/{id}/resize?h&w", "exec.resize", DEPLOY)
-            .audited(Audit.NEVER)
+            .audited(AuditMode.NEVER)
             .answersEmpty(200, request -> find(request).resize(size(request))),
         operation("GET /exec/{id}/json", "exec.inspect", DEPLOY)
             .answers(ExecInfo.class, this::inspect),
@@ -97,7 +97,7 @@ public final class ExecRoutes {
                 ADMIN)
             .answers(LogStream.FRAMES.or(101), this::attach),
         operation("POST /containers/{id}/resize?h&w", "container.resize", ADMIN)
-            .audited(Audit.NEVER)
+            .audited(AuditMode.NEVER)
             .answersEmpty(200, this::resizeContainer));
   }
 

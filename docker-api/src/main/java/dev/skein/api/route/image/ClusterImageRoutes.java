@@ -9,7 +9,7 @@ import dev.skein.api.backend.ByteStreams;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Upload;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BlobDigests;
@@ -33,7 +33,7 @@ public record ClusterImageRoutes(ClusterImages images) {
     return List.of(
         operation("POST /skein/v1/blobs/missing", "blob.missing", DEPLOY)
             .takes(BlobDigests.class)
-            .audited(Audit.NEVER)
+            .audited(AuditMode.NEVER)
             .answers(BlobDigests.class, this::missing),
         operation("PUT /skein/v1/blobs/{digest}?gzip", "blob.upload", DEPLOY)
             .takesBytes("application/octet-stream")

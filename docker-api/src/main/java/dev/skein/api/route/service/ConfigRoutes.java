@@ -11,7 +11,7 @@ import dev.skein.api.operation.ObjectHandlers;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
-import dev.skein.api.operation.Warned;
+import dev.skein.api.operation.WarningsReply;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.CreatedObject;
@@ -56,6 +56,6 @@ public record ConfigRoutes(ControlClient control, Kind<Config> kind) {
             .setRef(request.parameter("id"))
             .setObject(kind.wrap(config.build()));
     var updated = control.call().updateObject(asked.build());
-    return Warned.of(updated.getWarningsList()).at(updated.getVersion().getIndex());
+    return WarningsReply.of(updated.getWarningsList()).at(updated.getVersion().getIndex());
   }
 }

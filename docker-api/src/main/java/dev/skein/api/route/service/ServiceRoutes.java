@@ -11,11 +11,11 @@ import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.ServiceNames;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
-import dev.skein.api.operation.Warned;
+import dev.skein.api.operation.WarningsReply;
 import dev.skein.api.route.image.ProcessImage;
 import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.api.route.log.LogStream;
@@ -64,7 +64,7 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
             .answers(UpdateWarnings.class, this::update),
         operation("POST /skein/v1/services/{id}/preview", "service.preview", DEPLOY)
             .takes(ServiceSpec.class, ServiceRoutes::spec)
-            .audited(Audit.NEVER)
+            .audited(AuditMode.NEVER)
             .answers(UpdateWarnings.class, this::preview),
         operation("POST /skein/v1/services/{id}/promote?version", "service.promote", DEPLOY)
             .answers(
@@ -241,6 +241,6 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
   private Response remove(ApiRequest<?> request) throws StatusException {
     var removal = RemoveServiceRequest.newBuilder().setRef(request.parameter("id"));
     var removed = control.call().removeService(removal.build());
-    return Warned.of(removed.getWarningsList()).at(removed.getIndex());
+    return WarningsReply.of(removed.getWarningsList()).at(removed.getIndex());
   }
 }

@@ -7,7 +7,7 @@ import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.route.image.ProcessImage;
 import dev.skein.proto.v1.CreateRunRequest;
@@ -43,7 +43,7 @@ public record StackRoutes(ControlClient control) {
             .takes(CreateRunRequest.class)
             .answers(RunStatus.class, this::run),
         operation("POST /skein/v1/runs/{id}/renew?start", "run.renew", DEPLOY)
-            .audited(Audit.NEVER)
+            .audited(AuditMode.NEVER)
             .answers(RunStatus.class, this::renew));
   }
 

@@ -10,11 +10,11 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
-import dev.skein.api.operation.Warned;
+import dev.skein.api.operation.WarningsReply;
 import dev.skein.api.route.service.Views;
 import dev.skein.proto.v1.LeadNodeRequest;
 import dev.skein.proto.v1.Node;
@@ -43,7 +43,7 @@ public record NodeRoutes(ControlClient control, LocalNode node) {
             .answers(Reply.view(UpdateWarnings.class), this::update),
         operation("POST /skein/v1/nodes/{id}/preview", "node.preview", ADMIN)
             .takes(NodeSpec.class)
-            .audited(Audit.NEVER)
+            .audited(AuditMode.NEVER)
             .answers(UpdateWarnings.class, this::preview),
         operation("DELETE /nodes/{id}?force", "node.remove", ADMIN)
             .answers(Reply.view(UpdateWarnings.class), this::remove),
@@ -86,7 +86,7 @@ public record NodeRoutes(ControlClient control, LocalNode node) {
             .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS))
             .setSpec(request.body());
     var updated = control.call().updateNode(update.build());
-    return Warned.of(updated.getWarningsList()).at(updated.getVersion().getIndex());
+    return WarningsReply.of(updated.getWarningsList()).at(updated.getVersion().getIndex());
   }
 
   private UpdateWarnings preview(ApiRequest<NodeSpec> request) throws StatusException {
@@ -106,6 +106,6 @@ public record NodeRoutes(ControlClient control, LocalNode node) {
             .setRef(request.parameter("id"))
             .setForce(request.flag("force"));
     var removed = control.call().removeNode(removal.build());
-    return Warned.of(removed.getWarningsList()).at(removed.getIndex());
+    return WarningsReply.of(removed.getWarningsList()).at(removed.getIndex());
   }
 }

@@ -14,7 +14,7 @@ import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
@@ -39,7 +39,7 @@ public record SwarmRoutes(ControlClient control, LocalNode node) {
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("GET /swarm", "swarm.inspect", KEYS)
-            .audited(Audit.ONCE_A_MINUTE)
+            .audited(AuditMode.ONCE_A_MINUTE)
             .answers(Reply.view(Cluster.class), _ -> inspect()),
         operation("POST /swarm/init", "swarm.init", ADMIN)
             .takes(InitRequest.class)

@@ -5,7 +5,7 @@ import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.proto.v1.PackageChunk;
 import dev.skein.proto.v1.Upgrade;
@@ -20,7 +20,7 @@ public record UpgradeRoutes(ControlClient control) {
     return List.of(
         operation("POST /skein/v1/swarm/upgrade/package", "swarm.upgrade.package", ADMIN)
             .takes(PackageChunk.class)
-            .audited(Audit.ONCE_A_MINUTE)
+            .audited(AuditMode.ONCE_A_MINUTE)
             .answersEmpty(204, request -> control.upgrades().upload(request.body())),
         operation("POST /skein/v1/swarm/upgrade", "swarm.upgrade", ADMIN)
             .takes(UpgradeRequest.class)

@@ -9,8 +9,8 @@ import com.google.protobuf.Message;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.operation.Access;
 import dev.skein.api.operation.ApiRequest;
-import dev.skein.api.operation.Declaration;
 import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.OperationBuilder;
 import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DrainPreview;
@@ -99,7 +99,7 @@ public record ViewRoutes(ControlClient control) {
         });
   }
 
-  private static ViewQuery query(ApiRequest<?> request, Declaration.Signature declared) {
+  private static ViewQuery query(ApiRequest<?> request, OperationBuilder.Signature declared) {
     var query = ViewQuery.newBuilder();
     for (var name : List.of("name", "id", "kind")) {
       if (declared.path().contains("{" + name + "}")) {

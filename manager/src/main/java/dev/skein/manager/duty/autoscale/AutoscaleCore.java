@@ -1,7 +1,7 @@
 package dev.skein.manager.duty.autoscale;
 
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.Services;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.NodeStats;

@@ -1,10 +1,10 @@
 package dev.skein.manager.query.explain;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.CertificateStatus;
 import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.RouteUses;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.ExplainServiceResponse;
@@ -26,12 +26,12 @@ public final class RouteListing {
 
   private RouteListing() {}
 
-  public static List<RouteList> pages(Sight sight, Instant now) {
-    var state = sight.state();
+  public static List<RouteList> pages(ReadScope scope, Instant now) {
+    var state = scope.state();
     var services = new HashMap<String, ExplainServiceResponse>();
     var ofServices =
         ClusterRoutes.all(state).stream()
-            .filter(entry -> sight.sees(entry.service()))
+            .filter(entry -> scope.sees(entry.service()))
             .map(
                 entry -> {
                   var service =
@@ -40,7 +40,7 @@ public final class RouteListing {
                           _ -> ServiceExplanation.withoutRefusals(state, entry.service(), now));
                   return summary(state, service, entry.route(), now);
                 });
-    return Stream.concat(sight.seesAll() ? ofApi(state, now) : Stream.empty(), ofServices)
+    return Stream.concat(scope.seesAll() ? ofApi(state, now) : Stream.empty(), ofServices)
         .gather(Gatherers.windowFixed(PAGE_ROUTES))
         .map(page -> RouteList.newBuilder().addAllRoutes(page).build())
         .toList();

@@ -1,7 +1,7 @@
 package dev.skein.manager.query.stats;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSample;
@@ -22,16 +22,16 @@ import org.jspecify.annotations.Nullable;
 
 /// Combines the cluster's state with its resource usage, for users. Pure; lives for one answer.
 public final class StatsView {
-  private final Sight sight;
+  private final ReadScope scope;
   private final ClusterState state;
   private final Map<String, NodeStats> fresh;
   private final Map<String, TaskStats> tasks = new HashMap<>();
   private final StatsResponse.Builder response = StatsResponse.newBuilder();
 
   /// @param fresh the nodes' fresh reports, by node id
-  public StatsView(Sight sight, Map<String, NodeStats> fresh) {
-    this.sight = sight;
-    this.state = sight.state();
+  public StatsView(ReadScope scope, Map<String, NodeStats> fresh) {
+    this.scope = scope;
+    this.state = scope.state();
     this.fresh = fresh;
     fresh.forEach(
         (nodeId, stats) -> {
@@ -48,7 +48,7 @@ public final class StatsView {
   /// All nodes and services, without tasks.
   public StatsResponse ofCluster() {
     state.nodes().values().forEach(this::add);
-    state.services().values().stream().filter(sight::sees).forEach(this::add);
+    state.services().values().stream().filter(scope::sees).forEach(this::add);
     return response.build();
   }
 
@@ -74,7 +74,7 @@ public final class StatsView {
             .setCapacity(node.getDescription().getResources());
     for (var task : state.tasksOfNode(node.getId())) {
       sample.setRunningTasks(
-          sample.getRunningTasks() + (TaskStates.isRunning(task) && sight.sees(task) ? 1 : 0));
+          sample.getRunningTasks() + (TaskStates.isRunning(task) && scope.sees(task) ? 1 : 0));
     }
     var stats = fresh.get(node.getId());
     if (stats != null) {
@@ -107,7 +107,7 @@ public final class StatsView {
   }
 
   private void add(Task task) {
-    if (!TaskStates.isRunning(task) || !sight.sees(task)) {
+    if (!TaskStates.isRunning(task) || !scope.sees(task)) {
       return;
     }
     var service = state.service(task.getServiceId());

@@ -1,17 +1,17 @@
 package dev.skein.manager.session.exec;
 
 import com.google.protobuf.Empty;
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
 import dev.skein.model.RuntimeKind;
@@ -113,7 +113,8 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
       found = volumes.locate(now, Principals.CURRENT.get(), request).toBuilder();
     } else {
       var task = target(ExecRun.newBuilder().setTarget(request.getTask()).build());
-      var spec = Lookup.service(Sight.all(now), task.getServiceId()).getSpec().getTaskTemplate();
+      var spec =
+          Lookup.service(ReadScope.all(now), task.getServiceId()).getSpec().getTaskTemplate();
       if (RuntimeKind.of(spec) != RuntimeKind.CONTAINER) {
         throw Rejection.precondition(
             "%s is no container: use \"skein exec\" with tar", request.getTask());
@@ -175,11 +176,11 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
     Rejection.requireRole(UserRole.USER_ROLE_DEPLOYER);
     var principal = Principals.CURRENT.get();
     var now = state.get();
-    var sight = Sight.of(principal, now);
+    var scope = ReadScope.of(principal, now);
     var task =
         request.getAttach().getBeforeStart()
-            ? ExecTarget.ofRun(sight, request.getTarget())
-            : ExecTarget.find(sight, request.getTarget());
+            ? ExecTarget.ofRun(scope, request.getTarget())
+            : ExecTarget.find(scope, request.getTarget());
     if (DeployerRights.limits(principal)) {
       var service = Objects.requireNonNull(now.service(task.getServiceId()));
       new DeployerRights(principal, now, now).requirePlain(service, "you can't run commands in it");

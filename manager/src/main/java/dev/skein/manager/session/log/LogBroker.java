@@ -1,9 +1,9 @@
 package dev.skein.manager.session.log;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.dispatch.DispatchListener;
 import dev.skein.manager.session.feed.Assignment;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -100,13 +100,13 @@ public final class LogBroker implements DispatchListener {
       return;
     }
     var now = current.store.state();
-    var sight = Sight.current(now);
-    if (!sight.seesValues()) {
+    var scope = ReadScope.current(now);
+    if (!scope.seesValues()) {
       out.onError(Rejection.denied(Principals.CURRENT.get(), UserRole.USER_ROLE_DEPLOYER));
       return;
     }
-    var service = LogTarget.service(sight, asked);
-    var task = service == null ? LogTarget.task(sight, asked) : null;
+    var service = LogTarget.service(scope, asked);
+    var task = service == null ? LogTarget.task(scope, asked) : null;
     if (service == null && task == null) {
       var kind = asked.getKind() == ObjectKind.OBJECT_KIND_TASK ? "task" : "service";
       out.onError(Rejection.notFound("%s %s not found", kind, asked.getRef()));

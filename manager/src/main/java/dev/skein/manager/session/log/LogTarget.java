@@ -1,6 +1,6 @@
 package dev.skein.manager.session.log;
 
-import dev.skein.manager.sight.Sight;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Service;
@@ -13,31 +13,31 @@ final class LogTarget {
 
   private LogTarget() {}
 
-  static @Nullable Service service(Sight sight, LogsRequest asked) {
-    var state = sight.state();
+  static @Nullable Service service(ReadScope scope, LogsRequest asked) {
+    var state = scope.state();
     var ref = asked.getRef();
     if (asked.getKind() == ObjectKind.OBJECT_KIND_TASK || ref.isEmpty()) {
       return null;
     }
     var byId = state.service(ref);
-    if (sight.sees(byId)) {
+    if (scope.sees(byId)) {
       return byId;
     }
     var byName = state.serviceByName(ref);
-    return sight.sees(byName)
+    return scope.sees(byName)
         ? byName
-        : only(state.services().valuesWithPrefix(ref).stream().filter(sight::sees));
+        : only(state.services().valuesWithPrefix(ref).stream().filter(scope::sees));
   }
 
-  static @Nullable Task task(Sight sight, LogsRequest asked) {
+  static @Nullable Task task(ReadScope scope, LogsRequest asked) {
     var ref = asked.getRef();
     if (asked.getKind() == ObjectKind.OBJECT_KIND_SERVICE || ref.isEmpty()) {
       return null;
     }
-    var byId = sight.state().task(ref);
-    return byId != null && sight.sees(byId)
+    var byId = scope.state().task(ref);
+    return byId != null && scope.sees(byId)
         ? byId
-        : only(sight.state().tasks().valuesWithPrefix(ref).stream().filter(sight::sees));
+        : only(scope.state().tasks().valuesWithPrefix(ref).stream().filter(scope::sees));
   }
 
   private static <T> @Nullable T only(Stream<T> found) {

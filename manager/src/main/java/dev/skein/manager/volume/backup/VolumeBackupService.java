@@ -1,12 +1,12 @@
 package dev.skein.manager.volume.backup;
 
-import dev.skein.manager.admission.Admitted;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.VolumeBackupRules;
 import dev.skein.manager.fact.BackupStates;
 import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.fact.VolumeGroup;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.volume.BackupPlanner;
 import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.rpc.Answer;

@@ -9,11 +9,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.RearrangeAdmission;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.ServiceImages;
 import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.pack.ReservationPacking;

@@ -3,12 +3,12 @@ package dev.skein.manager.query.explain;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.fact.CertificateStatus.Health;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.query.explain.RouteProblems.Problem;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.manager.sight.Sight;
 import dev.skein.metrics.Latency;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Features;
@@ -116,7 +116,7 @@ class RouteProblemsTest {
   }
 
   private String column() {
-    return RouteListing.pages(Sight.all(store.state()), NOW)
+    return RouteListing.pages(ReadScope.all(store.state()), NOW)
         .getFirst()
         .getRoutes(0)
         .getCertificate();
@@ -222,7 +222,7 @@ class RouteProblemsTest {
     route(RouteTls.ROUTE_TLS_ACME);
     store(failed(interim(), "the CA refused"));
 
-    var pages = RouteListing.pages(Sight.all(store.state()), NOW);
+    var pages = RouteListing.pages(ReadScope.all(store.state()), NOW);
     assertThat(pages.stream().mapToInt(RouteList::getRoutesCount).sum()).isEqualTo(10_000);
     assertThat(pages)
         .allMatch(page -> page.getSerializedSize() < ManagerChannels.MESSAGE_BYTES_MAX);

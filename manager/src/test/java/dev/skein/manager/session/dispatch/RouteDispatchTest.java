@@ -4,15 +4,15 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.RoutePorts;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.explain.RouteListing;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.Assignment;
-import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.RouteText;
 import dev.skein.proto.v1.AgentHello;
@@ -174,7 +174,7 @@ class RouteDispatchTest {
     assertThat(ClusterApi.addresses(world.store.state()))
         .containsExactly("skein.test:443", "[fd00::9]:7443", "10.0.0.1:7443");
     assertThat(
-            RouteListing.pages(Sight.all(world.store.state()), world.now)
+            RouteListing.pages(ReadScope.all(world.store.state()), world.now)
                 .getFirst()
                 .getRoutesList())
         .extracting(

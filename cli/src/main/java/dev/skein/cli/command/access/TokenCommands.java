@@ -1,0 +1,139 @@
+package dev.skein.cli.command.access;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.model.Credential;
+import dev.skein.model.GoDuration;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.CreateTokenRequest;
+import dev.skein.proto.v1.CreatedToken;
+import dev.skein.proto.v1.Token;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+
+/// `skein token …`
+public final class TokenCommands {
+  private static final String PATH = "/skein/v1/tokens";
+
+  private TokenCommands() {}
+
+  public static Group group() {
+    return new Group(
+        "Manage the tokens and browser sessions of users",
+        new Entry("create", "Create a token for a user", TokenCommands::create),
+        Entry.ls("List the tokens and sessions", TokenCommands::ls),
+        Entry.rm("Revoke tokens and sessions", TokenCommands::rm));
+  }
+
+  private static Leaf create() {
+    return Leaf.of(
+            "[OPTIONS] USER",
+            "Create a token for a user, and print it. It can't be shown again: the managers keep"
+                + " only its hash.")
+        .flags(
+            Flag.of(
+                    "expires",
+                    "duration",
+                    "How long it is valid, or 'never'",
+                    TokenCommands::lifetime)
+                .byDefault("90d"),
+            Flag.string("description", "string", "What it is for"))
+        .naming(UserCommands.NAMING)
+        .examples(
+            "skein token create alice",
+            "skein token create ci --expires 365d --description pipeline")
+        .calls(UserCommands.explained(TokenCommands::issue));
+  }
+
+  private static Duration lifetime(String text) {
+    if (text.equals("never")) {
+      return Duration.ZERO;
+    }
+    var lifetime = Duration.ofNanos(GoDuration.parseWithDays(text));
+    if (lifetime.isZero()) {
+      throw new IllegalArgumentException("use a time above 0, such as 90d, or 'never'");
+    }
+    return lifetime;
+  }
+
+  private static int issue(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var request =
+        CreateTokenRequest.newBuilder()
+            .setUser(arguments.name(0))
+            .setDescription(arguments.text("description", ""));
+    var lifetime = arguments.get("expires", Duration.class);
+    if (lifetime != null) {
+      request.setLifetime(Times.proto(lifetime));
+    }
+    var created = client.post(PATH, request.build(), CreatedToken.getDefaultInstance());
+    context.println(created.getToken());
+    return ExitCode.SUCCESS;
+  }
+
+  private static Leaf ls() {
+    return Leaf.of("[OPTIONS]", "List the tokens, and the links and sessions of the dashboard.")
+        .flags(Filters.FORMAT, Filters.QUIET)
+        .examples("skein token ls", "skein token ls --format '{{.User}} {{.ExpiresAt}}'")
+        .readOnly()
+        .calls(UserCommands.explained(TokenCommands::list));
+  }
+
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var now = context.now();
+    var listing =
+        new Listing<Token>("ID")
+            .column("ID", Token::getId)
+            .column("User", Token::getUser)
+            .column("Kind", token -> Human.word(token.getKind()))
+            .column("CreatedAt", "CREATED", token -> Human.ago(token.getCreatedAt(), now))
+            .column("Expires", token -> expiry(token, now))
+            .field(
+                "ExpiresAt",
+                token -> token.hasExpiresAt() ? Times.instant(token.getExpiresAt()).toString() : "")
+            .column("Description", Token::getDescription);
+    client.each(PATH, Token.getDefaultInstance(), listing::add);
+    return Filters.print(context, arguments, listing.sortBy("User"));
+  }
+
+  private static String expiry(Token token, Instant now) {
+    if (!token.hasExpiresAt()) {
+      return "never";
+    }
+    var end = Times.instant(token.getExpiresAt());
+    return LetterCase.lower(
+        end.isAfter(now) ? "in " + Human.words(now, end) : "expired " + Human.ago(end, now));
+  }
+
+  private static Leaf rm() {
+    return Leaf.of(
+            "TOKEN [TOKEN...]",
+            "Revoke tokens, links or sessions, by their ids or by the tokens themselves. It takes"
+                + " effect at once, also on open streams and on the sessions made with a token.")
+        .naming(new Naming(PATH, "ID"))
+        .examples("skein token rm 3k9x0c2v7b1n5m8q4w6e2r0t1")
+        .calls(
+            ForEachArgument.calling(
+                (context, _, client, ref) -> {
+                  // The secret must reach neither an error nor the audit log.
+                  var id = ref.contains(Credential.PREFIX) ? ref.split("_", -1)[1] : ref;
+                  client.delete(Query.of(PATH, ForEachArgument.requireName(id)).toString());
+                  context.println(id);
+                }));
+  }
+}

@@ -1,0 +1,226 @@
+package dev.skein.cli.command.access;
+
+import com.google.protobuf.Empty;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.ClientAction;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.LetterCase;
+import dev.skein.proto.v1.CreatedObject;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Share;
+import dev.skein.proto.v1.ShareKind;
+import dev.skein.proto.v1.User;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.proto.v1.UserSpec;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/// `skein user …`
+public final class UserCommands {
+  private static final String PATH = "/skein/v1/users";
+  static final Naming NAMING = new Naming(PATH, "Spec.Name");
+
+  private static final String KINDS = "network, secret, config, volume, image, host or port";
+  private static final Flag ROLE =
+      Flag.choice("role", "What the user may do", "viewer", "deployer", "admin");
+  private static final Flag STACK =
+      Flag.list("stack", "list", "A stack that a deployer manages, or that a viewer is limited to");
+  private static final Flag SHARE =
+      Flag.list("share", "list", "KIND:NAME that a deployer's services may use: a " + KINDS)
+          .reading(UserCommands::share);
+
+  private UserCommands() {}
+
+  public static Group group() {
+    return new Group(
+        "Manage users: who may see the cluster, deploy stacks, or do everything",
+        new Entry("create", "Create a user", UserCommands::create),
+        Entry.ls("List the users", UserCommands::ls),
+        new Entry("update", "Change a user's role, stacks or shares", UserCommands::update),
+        Entry.rm("Remove users and their tokens", UserCommands::rm),
+        new Entry("whoami", "Show who you are to the cluster", UserCommands::whoami));
+  }
+
+  private static Leaf create() {
+    return Leaf.of(
+            "[OPTIONS] NAME",
+            "Create a user. A viewer sees the cluster without its secrets, a deployer manages"
+                + " stacks, and an admin may do everything. 'skein token create' lets the user in.")
+        .flags(ROLE, STACK, SHARE)
+        .examples(
+            "skein user create alice --role viewer",
+            "skein user create ci --role deployer --stack shop --share network:database")
+        .calls(explained(UserCommands::add));
+  }
+
+  private static int add(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    if (!arguments.has("role")) {
+      throw new UsageException("give the user a --role: viewer, deployer or admin");
+    }
+    var spec =
+        UserSpec.newBuilder()
+            .setName(arguments.argument(0))
+            .setRole(role(arguments))
+            .addAllStacks(arguments.texts("stack"))
+            .addAllShares(arguments.all("share", Share.class));
+    var created = client.post(PATH, spec.build(), CreatedObject.getDefaultInstance());
+    context.println(created.getId());
+    return ExitCode.SUCCESS;
+  }
+
+  private static Leaf ls() {
+    return Leaf.of("[OPTIONS]", "List the users. Filters: id, name, label.")
+        .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
+        .examples("skein user ls")
+        .readOnly()
+        .calls(explained(UserCommands::list));
+  }
+
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var listing =
+        new Listing<User>("ID")
+            .column("ID", User::getId)
+            .column("Name", user -> user.getSpec().getName())
+            .column("Role", user -> Human.word(user.getSpec().getRole()))
+            .column("Stacks", user -> String.join(",", user.getSpec().getStacksList()))
+            .column("Shares", user -> text(user.getSpec().getSharesList()))
+            .field("CreatedAt", "CREATED", user -> Human.ago(user.getCreatedAt(), context.now()));
+    client.each(Filters.target(PATH, arguments), User.getDefaultInstance(), listing::add);
+    return Filters.print(context, arguments, listing.sortBy("Name"));
+  }
+
+  private static Leaf update() {
+    return Leaf.of(
+            "[OPTIONS] USER",
+            "Change a user's role, stacks or shares. It takes effect at once, and ends the user's"
+                + " open streams. A user who becomes a viewer loses the shares, and one who becomes"
+                + " an admin also the list of stacks.")
+        .flags(
+            ROLE,
+            STACK.named("stack-add", "Add a stack"),
+            STACK.named("stack-rm", "Take a stack away"),
+            SHARE.named("share-add", "Add a share, as KIND:NAME"),
+            SHARE.named("share-rm", "Take a share away"))
+        .naming(NAMING)
+        .examples("skein user update ci --stack-add blog --share-rm network:database")
+        .calls(
+            explained(
+                (context, arguments, client) -> {
+                  var name = arguments.name(0);
+                  if (arguments.otherThan(Set.of()) == null) {
+                    throw new UsageException("say what to change, for example with --role");
+                  }
+                  var _ = client.change(() -> replace(client, name, arguments));
+                  context.println(name);
+                  return ExitCode.SUCCESS;
+                }));
+  }
+
+  private static Empty replace(EngineClient client, String name, Arguments arguments)
+      throws IOException {
+    var user = client.get(Query.of(PATH, name), User.getDefaultInstance());
+    var stacks = new ArrayList<>(user.getSpec().getStacksList());
+    var shares = new ArrayList<>(user.getSpec().getSharesList());
+    // A misspelled name must not look like a right that was taken away.
+    for (var stack : Set.copyOf(arguments.texts("stack-rm"))) {
+      if (!stacks.remove(stack)) {
+        throw new FailureException("Nothing was changed: " + name + " has no stack " + stack);
+      }
+    }
+    for (var share : Set.copyOf(arguments.all("share-rm", Share.class))) {
+      if (!shares.remove(share)) {
+        throw new FailureException(
+            "Nothing was changed: " + name + " has no share " + text(List.of(share)));
+      }
+    }
+    var role = arguments.has("role") ? role(arguments) : user.getSpec().getRole();
+    if (role != UserRole.USER_ROLE_DEPLOYER) {
+      shares.clear();
+    }
+    if (role == UserRole.USER_ROLE_ADMIN) {
+      stacks.clear();
+    }
+    stacks.addAll(arguments.texts("stack-add"));
+    shares.addAll(arguments.all("share-add", Share.class));
+    if (stacks.isEmpty() && user.getSpec().getStacksCount() > 0 && !arguments.has("role")) {
+      throw new FailureException(
+          "Nothing was changed: this is the user's last stack. Remove the user, or add --role"
+              + " viewer to let the user see the whole cluster.");
+    }
+    var spec = user.getSpec().toBuilder().setRole(role).clearStacks().clearShares();
+    var target =
+        Query.of(PATH, user.getId()).path("/update").with("version", user.getVersion().getIndex());
+    return client.post(
+        target, spec.addAllStacks(stacks).addAllShares(shares).build(), Empty.getDefaultInstance());
+  }
+
+  private static Leaf rm() {
+    return Leaf.of("USER [USER...]", "Remove users with their tokens and sessions, at once.")
+        .naming(NAMING)
+        .examples("skein user rm alice")
+        .calls(ForEachArgument.removing(PATH));
+  }
+
+  private static Leaf whoami() {
+    return Leaf.of("[OPTIONS]", "Show who you are to the cluster, and what you may do.")
+        .flags(Filters.FORMAT, Flag.bool("quiet", 'q', "Print only the name"))
+        .examples("skein user whoami", "skein user whoami --format '{{.Role}}'")
+        .calls(
+            explained(
+                (context, arguments, client) -> {
+                  var me = client.get("/skein/v1/whoami", Principal.getDefaultInstance());
+                  var listing =
+                      new Listing<Principal>("Name")
+                          .column("Name", Principal::getUser)
+                          .column("Role", each -> Human.word(each.getRole()))
+                          .column("Stacks", each -> String.join(",", each.getStacksList()))
+                          .column("Shares", each -> text(each.getSharesList()))
+                          .column("Token", Principal::getTokenId);
+                  return Filters.print(context, arguments, listing.addAll(List.of(me)));
+                }));
+  }
+
+  static ClientAction explained(ClientAction action) {
+    return ClientAction.needing("users", action);
+  }
+
+  private static UserRole role(Arguments arguments) {
+    return UserRole.valueOf("USER_ROLE_" + LetterCase.upper(arguments.text("role", "")));
+  }
+
+  private static Share share(String text) {
+    var parts = text.split(":", 2);
+    for (var kind : ShareKind.values()) {
+      var isKind = kind != ShareKind.SHARE_KIND_UNSPECIFIED && kind != ShareKind.UNRECOGNIZED;
+      if (isKind && parts.length == 2 && Human.word(kind).equals(parts[0])) {
+        return Share.newBuilder().setKind(kind).setName(parts[1]).build();
+      }
+    }
+    throw new IllegalArgumentException("use KIND:NAME, where KIND is " + KINDS);
+  }
+
+  private static String text(List<Share> shares) {
+    return shares.stream()
+        .map(share -> Human.word(share.getKind()) + ":" + share.getName())
+        .collect(Collectors.joining(","));
+  }
+}

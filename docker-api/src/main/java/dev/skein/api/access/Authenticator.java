@@ -1,0 +1,177 @@
+package dev.skein.api.access;
+
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.Monitor;
+import dev.skein.api.http.ApiException;
+import dev.skein.model.Credential;
+import dev.skein.model.Principals;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AuditOutcome;
+import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Token;
+import dev.skein.proto.v1.TokenKind;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Tokens;
+import io.grpc.Channel;
+import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// Finds out who holds a token, link or session. A manager that can't prove with the leader that it
+/// knows all revocations accepts none. Thread-safe.
+public final class Authenticator {
+  private static final String BEARER = "Bearer";
+
+  /// Why a principal may not go on.
+  public enum End {
+    ENDED("the login has expired or was revoked"),
+    CHANGED("the user's rights have changed"),
+    UNSURE("this manager can't reach the leader");
+
+    private final String reason;
+
+    End(String reason) {
+      this.reason = reason;
+    }
+
+    public String reason() {
+      return reason;
+    }
+  }
+
+  /// See [#watch].
+  @FunctionalInterface
+  public interface Subscription extends AutoCloseable {
+    @Override
+    void close();
+  }
+
+  private final LocalNode node;
+  private final Monitor monitor;
+  private final InstantSource clock;
+  private final LocalState localState;
+  private final FailedLoginLimiter failures;
+  private final StreamRevoker open;
+
+  /// @param control connects to the leader
+  public Authenticator(LocalNode node, Channel control, Monitor monitor, InstantSource clock) {
+    this.node = node;
+    this.monitor = monitor;
+    this.clock = clock;
+    localState = new LocalState(node, control, clock);
+    failures = new FailedLoginLimiter(clock);
+    open = new StreamRevoker(node, localState, clock);
+  }
+
+  /// The token in an `Authorization` header; null if that is absent or of another scheme.
+  public static @Nullable String bearer(String authorization) {
+    var words = authorization.strip().split("\\s+", 2);
+    return words[0].equalsIgnoreCase(BEARER) ? (words.length == 2 ? words[1] : "") : null;
+  }
+
+  /// The user whose token the header has, "" for an admin, or null unless this manager knows the
+  /// token. Doesn't block, and is no login.
+  public @Nullable String holder(String authorization) {
+    var text = bearer(authorization);
+    var credential = text == null ? null : Credential.parse(text);
+    var state = node.replica();
+    var principal =
+        credential != null && state != null && opened(state, credential) != null
+            ? Tokens.principal(state, credential.id(), clock.instant())
+            : null;
+    if (principal == null) {
+      return null;
+    }
+    return Principals.has(principal, UserRole.USER_ROLE_ADMIN) ? "" : principal.getUser();
+  }
+
+  /// Checks what a client has shown. Blocks. The limit of failures never refuses a valid secret,
+  /// so a stranger at the same address locks nobody out.
+  ///
+  /// @param address the client's
+  /// @throws ApiException 401, 429 after too many failures, or 503 if this manager can't tell
+  public Principal authenticate(String text, TokenKind kind, String address)
+      throws InterruptedException {
+    return authenticate(text, List.of(kind), address);
+  }
+
+  Principal authenticate(String text, List<TokenKind> kinds, String address)
+      throws InterruptedException {
+    var credential = Credential.parse(text);
+    var anonymous = Principals.NOBODY;
+    if (credential == null) {
+      throw refusal(
+          anonymous,
+          address,
+          "malformed",
+          "this is no token: give all of what \"skein token create\" has printed");
+    }
+    var state = localState.latest();
+    var token = opened(state, credential);
+    var now = clock.instant();
+    if (token != null && Tokens.isExpired(token, now)) {
+      var holder = Principal.newBuilder().setUser(token.getUser()).setTokenId(token.getId());
+      var end = Times.instant(token.getExpiresAt()).truncatedTo(ChronoUnit.SECONDS);
+      throw refusal(
+          holder.build(),
+          address,
+          "expired",
+          "the %s expired at %s: get a new one".formatted(noun(token.getKind()), end));
+    }
+    var principal = token == null ? null : Tokens.principal(state, token.getId(), now);
+    if (token == null || principal == null) {
+      throw refusal(
+          anonymous,
+          address,
+          "unknown",
+          kinds.contains(TokenKind.TOKEN_KIND_LINK)
+              ? "this link or token is unknown, used up or revoked: get a new one"
+              : "the %s is unknown or was revoked: get a new one"
+                  .formatted(noun(kinds.getFirst())));
+    }
+    if (!kinds.contains(token.getKind())) {
+      throw refusal(
+          principal,
+          address,
+          "wrong kind",
+          "this is a %s, not a %s".formatted(noun(token.getKind()), noun(kinds.getFirst())));
+    }
+    return principal;
+  }
+
+  /// Tells a listener once when a token's principal may not go on, until the subscription is
+  /// closed. The listener must not block.
+  public Subscription watch(Principal principal, Consumer<End> listener) {
+    return open.add(principal, listener);
+  }
+
+  private static @Nullable Token opened(ClusterState state, Credential credential) {
+    var token = state.objects(Kinds.TOKEN).get(credential.id());
+    return token != null && credential.fits(token) ? token : null;
+  }
+
+  private static String noun(TokenKind kind) {
+    return switch (kind) {
+      case TOKEN_KIND_LINK -> "link";
+      case TOKEN_KIND_SESSION -> "session";
+      default -> "token";
+    };
+  }
+
+  private ApiException refusal(Principal who, String address, String reason, String message) {
+    failures.add(address, message);
+    monitor.recordFailedCall(
+        AuditRecord.newBuilder()
+            .setUser(Principals.audited(who))
+            .setFrom(address)
+            .setAction("login")
+            .setOutcome(AuditOutcome.AUDIT_OUTCOME_REFUSED)
+            .setReason(reason));
+    return ApiException.unauthorized(message);
+  }
+}

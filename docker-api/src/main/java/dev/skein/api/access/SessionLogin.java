@@ -1,0 +1,54 @@
+package dev.skein.api.access;
+
+import com.google.protobuf.Empty;
+import dev.skein.api.backend.Monitor;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.AuditOutcome;
+import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.CreatedToken;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.TokenKind;
+import dev.skein.proto.v1.TokensGrpc;
+import io.grpc.Channel;
+import io.grpc.StatusException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/// Logs browsers in and out, and records it in the audit log. Blocks. Thread-safe.
+///
+/// @param control connects to the leader
+public record SessionLogin(
+    Authenticator logins, Channel control, Monitor monitor, UserRateLimiter allowance) {
+  private static final long PATIENCE_SECONDS = 15;
+
+  /// Trades a link's code or an API token for a session. Refuses as [Authenticator] does.
+  public CreatedToken begin(String code, String address)
+      throws StatusException, InterruptedException {
+    var kinds = List.of(TokenKind.TOKEN_KIND_LINK, TokenKind.TOKEN_KIND_API);
+    var principal = logins.authenticate(code, kinds, address);
+    allowance.take(principal);
+    var session = leader(principal).beginSession(Empty.getDefaultInstance());
+    monitor.record(
+        done("login", principal, address).setId(session.getId()).setIndex(session.getIndex()));
+    return session;
+  }
+
+  public void end(Principal session, String address) throws StatusException {
+    var index = leader(session).endSession(Empty.getDefaultInstance()).getIndex();
+    monitor.record(done("logout", session, address).setId(session.getTokenId()).setIndex(index));
+  }
+
+  private TokensGrpc.TokensBlockingV2Stub leader(Principal principal) {
+    return TokensGrpc.newBlockingV2Stub(control)
+        .withInterceptors(Principals.vouching(() -> principal))
+        .withDeadlineAfter(PATIENCE_SECONDS, TimeUnit.SECONDS);
+  }
+
+  private static AuditRecord.Builder done(String action, Principal principal, String address) {
+    return AuditRecord.newBuilder()
+        .setUser(Principals.audited(principal))
+        .setFrom(address)
+        .setAction(action)
+        .setOutcome(AuditOutcome.AUDIT_OUTCOME_DONE);
+  }
+}

@@ -1,0 +1,54 @@
+package dev.skein.api.endpoint.access;
+
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.KEYS;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
+import dev.skein.proto.v1.CreateTokenRequest;
+import dev.skein.proto.v1.CreatedToken;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.RemoveTokenRequest;
+import dev.skein.proto.v1.Token;
+import dev.skein.proto.v1.TokensGrpc;
+import dev.skein.state.Kinds;
+import io.grpc.StatusException;
+import java.util.List;
+
+/// `/skein/v1/tokens`: API tokens, links and sessions.
+public record TokenEndpoints(ControlClient control) {
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation("GET /skein/v1/tokens", "token.list", ADMIN)
+            .answers(Reply.list(Token.class), this::list),
+        operation("POST /skein/v1/tokens", "token.create", KEYS)
+            .takes(CreateTokenRequest.class)
+            .answers(Reply.created(CreatedToken.class), this::create),
+        operation("DELETE /skein/v1/tokens/{id}", "token.remove", ADMIN)
+            .answersEmpty(204, this::remove));
+  }
+
+  private List<Token> list(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var found = control.list(ObjectKind.OBJECT_KIND_TOKEN, List.of(), false);
+    request.answerAt(found.getIndex());
+    return found.getObjectsList().stream().map(Kinds.TOKEN::in).toList();
+  }
+
+  private CreatedToken create(ApiRequest<CreateTokenRequest> request) throws StatusException {
+    var created = leader().create(request.body());
+    request.answerAt(created.getIndex());
+    return created;
+  }
+
+  private void remove(ApiRequest<?> request) throws StatusException {
+    var removal = RemoveTokenRequest.newBuilder().setRef(request.parameter("id"));
+    request.answerAt(leader().remove(removal.build()).getIndex());
+  }
+
+  private TokensGrpc.TokensBlockingV2Stub leader() {
+    return control.call(TokensGrpc::newBlockingV2Stub);
+  }
+}

@@ -1,0 +1,124 @@
+package dev.skein.api.operation;
+
+import com.google.protobuf.Message;
+import dev.skein.api.access.UserRateLimiter;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.Monitor;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Client;
+import dev.skein.api.http.Failures;
+import dev.skein.api.http.Request;
+import dev.skein.api.http.Response;
+import dev.skein.api.http.Route;
+import dev.skein.api.json.ProtoJson;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.AuditOutcome;
+import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.UserRole;
+import io.grpc.Context;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+
+/// Every request passes here on its way to its operation: finds out who asks, checks their access,
+/// and writes the audit log. Thread-safe.
+public final class AccessGate {
+  /// The outcomes that a call which the daemon repeats has had. The audit log gets each once.
+  public static final Context.Key<Set<AuditOutcome>> REPEATED = Context.key("repeated");
+
+  private final LocalNode node;
+  private final Monitor monitor;
+  private final InstantSource clock;
+  private final UserRateLimiter links;
+  private final UserRateLimiter refusals;
+  private final AtomicReference<List<?>> lastThinned = new AtomicReference<>(List.of());
+
+  public AccessGate(LocalNode node, Monitor monitor, InstantSource clock) {
+    this.node = node;
+    this.monitor = monitor;
+    this.clock = clock;
+    links = new UserRateLimiter("links", 60, clock);
+    refusals = new UserRateLimiter("refused requests", 300, clock);
+  }
+
+  /// The current context for requests of a principal that the caller has authenticated. The caller
+  /// must also end them; see [dev.skein.api.access.Authenticator#watch].
+  public static Context as(Principal principal, String address) {
+    var client = new Client(principal.getUser(), address, Client.Trust.NOBODY);
+    return client.asCurrent().withValue(PrincipalResolver.GIVEN, principal);
+  }
+
+  /// Who has made the request that this thread answers; nobody unless it has passed an
+  /// [PrincipalResolver].
+  public Principal principal() {
+    return Principals.CURRENT.get();
+  }
+
+  /// The routes that serve the operations, in the same order.
+  public List<Route> routes(List<Operation<?, ?>> operations) {
+    return operations.stream().map(this::route).toList();
+  }
+
+  private Route route(Operation<?, ?> operation) {
+    var signature = operation.declaration().signature();
+    return Route.of(signature.method(), signature.path(), http -> answer(operation, http));
+  }
+
+  private <Q extends Message, A> Response answer(Operation<Q, A> operation, Request http)
+      throws Exception {
+    var declaration = operation.declaration();
+    var request = new ApiRequest<>(declaration, http);
+    var principal = principal();
+    var role = declaration.signature().access().role;
+    var isAllowed = Principals.has(principal, role);
+    if (isAllowed && !declaration.audit().isRecorded()) {
+      var answer = operation.handler().handle(request);
+      if (answer instanceof Message message
+          && http.accept().contains(ProtoJson.BINARY)
+          && ProtoJson.showsAllOf(message)) {
+        return new Response.Stream(ProtoJson.BINARY, sink -> sink.write(message.toByteArray()))
+            .at(request.index());
+      }
+      return operation.reply().writer().apply(answer).at(request.index());
+    }
+    if (isAllowed && role == UserRole.USER_ROLE_VIEWER) {
+      links.take(principal);
+    }
+    var entry = new AuditEntry(declaration, http, node.replica());
+    Response response;
+    try {
+      if (!isAllowed) {
+        throw new ApiException(403, Principals.denial(principal, role));
+      }
+      var answer = operation.handler().handle(request);
+      response = operation.reply().writer().apply(answer).at(request.index());
+      entry.answered(operation.reply(), answer, response);
+    } catch (Exception e) {
+      response = Failures.answer(e, !declaration.signature().method().equals("GET"));
+      entry.failed(e, response);
+    }
+    // Before the client can learn the outcome.
+    record(entry.describing(request).setUser(Principals.audited(principal)), declaration.audit());
+    return response;
+  }
+
+  private void record(AuditRecord.Builder record, AuditMode audit) {
+    var outcomes = REPEATED.get();
+    if (outcomes != null && !outcomes.add(record.getOutcome())) {
+      return;
+    }
+    if (audit.isThinned()) {
+      var seen = List.of(record.build(), TimeUnit.MILLISECONDS.toMinutes(clock.millis()));
+      if (seen.equals(lastThinned.getAndSet(seen))) {
+        return;
+      }
+    }
+    if (record.getOutcome() == AuditOutcome.AUDIT_OUTCOME_REFUSED) {
+      refusals.take(principal());
+    }
+    monitor.record(record);
+  }
+}

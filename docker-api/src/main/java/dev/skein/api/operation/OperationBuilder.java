@@ -1,0 +1,72 @@
+package dev.skein.api.operation;
+
+import com.google.protobuf.Message;
+import dev.skein.api.http.Response;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
+
+/// All of an [Operation] but its answer.
+public record OperationBuilder<Q extends Message>(
+    Signature signature, Body<Q> body, Set<Quirk> quirks, AuditMode audit) {
+
+  /// What every operation must state; see [Operation#operation].
+  public record Signature(
+      String method, String path, List<String> query, String action, Access access) {}
+
+  /// A request's body.
+  ///
+  /// @param mediaType empty without a body
+  public record Body<Q extends Message>(
+      String mediaType, Class<Q> type, Function<ApiRequest<?>, Q> reader) {}
+
+  /// The body is the JSON of this message.
+  public <M extends Message> OperationBuilder<M> takes(Class<M> type) {
+    return takes(type, request -> request.parse(request.json(), type));
+  }
+
+  /// The same, for a body that may have further fields or other spellings.
+  public <M extends Message> OperationBuilder<M> takes(
+      Class<M> type, Function<ApiRequest<?>, M> reader) {
+    return new OperationBuilder<>(signature, new Body<>(Reply.JSON, type, reader), quirks, audit);
+  }
+
+  /// The body is an [dev.skein.api.http.Upload].
+  public OperationBuilder<Q> takesBytes(String mediaType) {
+    var bytes = new Body<>(mediaType, body.type(), body.reader());
+    return new OperationBuilder<>(signature, bytes, quirks, audit);
+  }
+
+  /// For released operations of Docker's API only.
+  public OperationBuilder<Q> forDocker(Quirk... declared) {
+    if (signature.path().startsWith("/skein/")) {
+      throw new IllegalArgumentException(signature.path() + " must treat all clients alike");
+    }
+    return new OperationBuilder<>(signature, body, Set.of(declared), audit);
+  }
+
+  /// Replaces the default.
+  public OperationBuilder<Q> audited(AuditMode how) {
+    return new OperationBuilder<>(signature, body, quirks, how);
+  }
+
+  public <A> Operation<Q, A> answers(Reply<A> reply, Operation.Handler<Q, A> handler) {
+    return new Operation<>(this, reply, handler);
+  }
+
+  /// Answers 200 with the JSON of the handler's message.
+  public <A extends Message> Operation<Q, A> answers(
+      Class<A> type, Operation.Handler<Q, A> handler) {
+    return answers(Reply.message(200, type), handler);
+  }
+
+  /// Answers with a status alone.
+  public Operation<Q, Response> answersEmpty(int status, Operation.Action<Q> action) {
+    return answers(
+        Reply.empty(status),
+        request -> {
+          action.run(request);
+          return new Response.Empty(status);
+        });
+  }
+}

@@ -1,0 +1,114 @@
+package dev.skein.api.operation;
+
+import dev.skein.api.access.Authenticator;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Client;
+import dev.skein.api.http.Head;
+import dev.skein.api.http.Request;
+import dev.skein.api.http.Response;
+import dev.skein.api.http.Route;
+import dev.skein.api.http.Upload;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.TokenKind;
+import io.grpc.Context;
+import java.util.List;
+import java.util.concurrent.Callable;
+
+/// Finds out who makes a request, before [AccessGate] checks their access. Ends their streams and
+/// uploads when their token or their rights end. Thread-safe.
+public record PrincipalResolver(LocalNode node, Authenticator logins) {
+  /// See [AccessGate#as].
+  static final Context.Key<Principal> GIVEN = Context.key("given-principal");
+
+  /// A certificate's subject may be of any length, and gRPC limits the size of headers.
+  private static final int USER_CHARS_MAX = 1024;
+
+  /// The same routes behind this entrance.
+  public List<Route> before(List<Route> routes) {
+    return routes.stream()
+        .map(route -> new Route(route.method(), route.segments(), http -> admit(route, http)))
+        .toList();
+  }
+
+  /// Answers with the request's principal as [Principals#CURRENT].
+  private Response admit(Route route, Request http) throws Exception {
+    var given = GIVEN.get();
+    var principal = given != null ? given : identify(route);
+    var context = Context.current().withValue(Principals.CURRENT, principal);
+    var isWatched = given == null && !principal.getTokenId().isEmpty();
+    var isUpload = Upload.isCurrent();
+    // A whole answer arrives even if the request has revoked its own token.
+    var response = call(context, isWatched && isUpload, () -> route.handler().handle(http));
+    return within(context, isWatched, response);
+  }
+
+  private Principal identify(Route route) throws InterruptedException {
+    var client = Client.current();
+    if (route.segments().equals(List.of("_ping"))) {
+      return Principals.NOBODY;
+    }
+    var token = Authenticator.bearer(Head.current().header("Authorization"));
+    if (token != null && (client.trust() != Client.Trust.ADMIN || isMeantForSkein(token))) {
+      return logins.authenticate(token, TokenKind.TOKEN_KIND_API, client.from());
+    }
+    if (client.trust() != Client.Trust.ADMIN) {
+      throw ApiException.unauthorized(
+          "this needs a token: set SKEIN_TOKEN, or send the header \"Authorization: Bearer TOKEN\"."
+              + " An admin makes one with \"skein token create USER\"");
+    }
+    var user = client.user();
+    return Principal.newBuilder()
+        .setUser(user.substring(0, Math.min(user.length(), USER_CHARS_MAX)))
+        .setRole(node.roleOf(user))
+        .build();
+  }
+
+  /// A proxy in front of the socket may pass on a token of its own.
+  private static boolean isMeantForSkein(String token) {
+    return token.isEmpty() || LetterCase.lower(token).contains("skein");
+  }
+
+  /// A stream is written after its handler has returned, and so needs the context again.
+  private Response within(Context context, boolean isWatched, Response response) {
+    return switch (response) {
+      case Response.Indexed(var answer, var index) -> within(context, isWatched, answer).at(index);
+      case Response.Stream(var type, var headers, var body) ->
+          new Response.Stream(
+              type,
+              headers,
+              sink ->
+                  call(
+                      context,
+                      isWatched,
+                      () -> {
+                        body.writeTo(sink);
+                        return response;
+                      }));
+      case Response.Upgraded(var type, var dialogue) ->
+          new Response.Upgraded(
+              type,
+              (source, sink) ->
+                  call(
+                      context,
+                      isWatched,
+                      () -> {
+                        dialogue.hold(source, sink);
+                        return response;
+                      }));
+      default -> response;
+    };
+  }
+
+  /// @param isWatched whether the connection is closed when the principal's token or rights end
+  private Response call(Context context, boolean isWatched, Callable<Response> work)
+      throws Exception {
+    var hangUp = Client.hangUp();
+    try (var _ =
+        isWatched ? logins.watch(Principals.CURRENT.get(context), _ -> hangUp.run()) : null) {
+      return context.call(work);
+    }
+  }
+}

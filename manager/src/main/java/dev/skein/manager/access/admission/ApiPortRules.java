@@ -1,0 +1,97 @@
+package dev.skein.manager.access.admission;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.fact.ClusterApi;
+import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.manager.fact.RouteUses;
+import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.NumericAddress;
+import dev.skein.model.RouteCheck;
+import dev.skein.model.Routes;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.ClusterSpec;
+import dev.skein.state.ClusterState;
+import java.util.stream.Stream;
+
+/// Validates the settings of the managers' API port.
+public final class ApiPortRules {
+  /// Each token carries them.
+  private static final int NAMES_MAX = 8;
+
+  private ApiPortRules() {}
+
+  public static void check(ClusterSpec spec) throws Rejection {
+    var api = spec.getApi();
+    var port = api.getPort();
+    if (port < 0 || port > RouteCheck.PORT_MAX) {
+      throw invalid(
+          "invalid api-port %s: must be between 1 and %d, or 0 for none",
+          Integer.toUnsignedString(port), RouteCheck.PORT_MAX);
+    }
+    if (port == Routes.httpPort(spec.getRouting()) || port == Routes.httpsPort(spec.getRouting())) {
+      throw invalid(
+          "api-port %d is a port of the routes: choose another one, and serve the API there with"
+              + " --api-route HOST",
+          port);
+    }
+    SpecLimits.checkCount(api.getNamesCount(), "names of the API", NAMES_MAX);
+    for (var name : api.getNamesList()) {
+      if (name.startsWith("[") || NumericAddress.parse(name).isEmpty()) {
+        checkHost("api-name", name);
+      }
+    }
+    if (!api.getRoute().isEmpty()) {
+      checkHost("api-route", api.getRoute());
+      if (port == 0) {
+        throw invalid("api-route leads to the managers' API port: also give --api-port 7443");
+      }
+    }
+  }
+
+  private static void checkHost(String setting, String name) throws Rejection {
+    try {
+      var canonical = RouteCheck.host(name);
+      if (Routes.isWildcard(name)) {
+        throw invalid("%s can't be a wildcard", setting);
+      }
+      if (!canonical.equals(name)) {
+        throw invalid("write %s '%s' as %s", setting, UserText.oneLine(name), canonical);
+      }
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("%s: %s", setting, String.valueOf(wrong.getMessage()));
+    }
+  }
+
+  /// The API can't take a port or a host from a service.
+  public static void checkChange(ClusterState state, ClusterSpec spec) throws Rejection {
+    var api = spec.getApi();
+    if (api.equals(ClusterApi.settings(state))) {
+      return;
+    }
+    for (var manager : ClusterApi.managers(state)) {
+      var status = manager.getManagerStatus();
+      if (Stream.of(status.getAddr(), status.getRaftAddr())
+          .anyMatch(each -> each.endsWith(":" + api.getPort()))) {
+        throw invalid("api-port %d is a port for the nodes: choose another one", api.getPort());
+      }
+    }
+    for (var service : state.services().values()) {
+      var name = service.getSpec().getName();
+      if (Stream.concat(
+              service.getSpec().getEndpointSpec().getPortsList().stream(),
+              service.getEndpoint().getPortsList().stream())
+          .anyMatch(port -> ClusterApi.needs(api, port))) {
+        throw invalid("api-port %d is already in use by service '%s'", api.getPort(), name);
+      }
+      if (RouteUses.of(service).stream().anyMatch(each -> each.getHost().equals(api.getRoute()))) {
+        throw invalid("host %s is already in use by service '%s'", api.getRoute(), name);
+      }
+    }
+    var publisher = ClusterRoutes.publisher(state, spec.getRouting(), "");
+    if (publisher != null && !api.getRoute().isEmpty()) {
+      throw invalid("%s: free it, or set --http-port and --https-port", publisher);
+    }
+  }
+}

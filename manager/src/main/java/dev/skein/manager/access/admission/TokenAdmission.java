@@ -1,0 +1,231 @@
+package dev.skein.manager.access.admission;
+
+import static dev.skein.manager.rpc.Rejection.exhausted;
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Credential;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.CreateTokenRequest;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Token;
+import dev.skein.proto.v1.TokenKind;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Tokens;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Predicate;
+
+/// Validates changes to tokens, links and sessions. Only an API token is ever a parent.
+public final class TokenAdmission {
+  static final int API_TOKENS_MAX = 100;
+  static final int LINKS_MAX = 16;
+  static final int SESSIONS_MAX = 64;
+
+  private static final Duration LIFETIME = Duration.ofDays(90);
+  private static final Duration LIFETIME_MAX = Duration.ofDays(3650);
+  private static final Duration LINK_LIFETIME = Duration.ofMinutes(10);
+  private static final Duration SESSION_LIFETIME = Duration.ofHours(12);
+
+  /// How long an expired API token stays listed, and its holder is told why it is refused.
+  private static final Duration KEPT = Duration.ofDays(7);
+
+  private static final int DESCRIPTION_CHARS = 256;
+
+  private TokenAdmission() {}
+
+  /// Makes a token for programs.
+  public record Create(CreateTokenRequest request, Credential credential, Instant now)
+      implements Mutation.WithRules {
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      var lifetime = request.hasLifetime() ? Times.duration(request.getLifetime()) : LIFETIME;
+      if (lifetime.isNegative() || lifetime.compareTo(LIFETIME_MAX) > 0) {
+        throw invalid("a token expires within %d days from now, or never", LIFETIME_MAX.toDays());
+      }
+      if (request.getDescription().length() > DESCRIPTION_CHARS) {
+        throw invalid("a token's description may have at most %d characters", DESCRIPTION_CHARS);
+      }
+      var token = owned(state, request.getUser()).setKind(TokenKind.TOKEN_KIND_API);
+      if (!lifetime.isZero()) {
+        token.setExpiresAt(Times.timestamp(now.plus(lifetime)));
+      }
+      if (siblings(state, token).size() >= API_TOKENS_MAX) {
+        throw exhausted(
+            "user %s has the limit of %d tokens: remove some first",
+            token.getUser(), API_TOKENS_MAX);
+      }
+      return added(state, token.setDescription(request.getDescription()), credential, List.of());
+    }
+  }
+
+  /// Makes a link for the caller, or for a named user.
+  public record CreateLink(String user, Principal caller, Credential credential, Instant now)
+      implements Mutation.WithRules {
+    /// Without a token, the link has no user, and so is an admin's.
+    @Override
+    public UserRole role() {
+      return isOwn() && !caller.getTokenId().isEmpty()
+          ? UserRole.USER_ROLE_VIEWER
+          : UserRole.USER_ROLE_ADMIN;
+    }
+
+    private boolean isOwn() {
+      return user.isEmpty() || user.equals(caller.getUser());
+    }
+
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      var link = Token.newBuilder().setUser(caller.getUser());
+      if (!caller.getTokenId().isEmpty()) {
+        var shown = shown(state, caller, now);
+        if (shown.getKind() != TokenKind.TOKEN_KIND_API) {
+          throw invalid("a session can't make a link: run \"skein dashboard\"");
+        }
+        link.setUserId(shown.getUserId()).setParentId(shown.getId());
+      }
+      if (!isOwn()) {
+        link.mergeFrom(owned(state, user).build());
+      }
+      link.setKind(TokenKind.TOKEN_KIND_LINK);
+      limit(state, link, now.plus(LINK_LIFETIME));
+      return added(state, link, credential, evicted(state, link, LINKS_MAX));
+    }
+  }
+
+  /// Makes a session of the caller's link or API token. Of two trades of one link, the second
+  /// conflicts with its removal.
+  public record BeginSession(Principal caller, Credential credential, Instant now)
+      implements Mutation.WithRules {
+    @Override
+    public UserRole role() {
+      return UserRole.USER_ROLE_VIEWER;
+    }
+
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      var shown = shown(state, caller, now);
+      var session =
+          Token.newBuilder()
+              .setKind(TokenKind.TOKEN_KIND_SESSION)
+              .setUser(shown.getUser())
+              .setUserId(shown.getUserId());
+      var removed = new ArrayList<>(evicted(state, session, SESSIONS_MAX));
+      switch (shown.getKind()) {
+        case TOKEN_KIND_API -> session.setParentId(shown.getId());
+        case TOKEN_KIND_LINK -> {
+          session.setParentId(shown.getParentId());
+          removed.add(shown);
+        }
+        default -> throw invalid("a session can't be prolonged: log in again");
+      }
+      limit(state, session, now.plus(SESSION_LIFETIME));
+      return added(state, session, credential, removed);
+    }
+  }
+
+  /// Removes the caller's session.
+  public record EndSession(Principal caller, Instant now) implements Mutation.WithRules {
+    @Override
+    public UserRole role() {
+      return UserRole.USER_ROLE_VIEWER;
+    }
+
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      if (shown(state, caller, now).getKind() != TokenKind.TOKEN_KIND_SESSION) {
+        throw invalid("only a session can log out");
+      }
+      return new Remove(caller.getTokenId()).decide(state);
+    }
+  }
+
+  /// Removes a token with its links and sessions.
+  public record Remove(String ref) implements Mutation.WithRules {
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      var id = Lookup.object(state, Kinds.TOKEN, ref).getId();
+      var changes =
+          removal(state, each -> id.equals(each.getId()) || id.equals(each.getParentId()));
+      return new Admitted(id, changes, List.of());
+    }
+  }
+
+  /// The removals of the tokens that are of no more use.
+  public static List<Change> sweep(ClusterState state, Instant now) {
+    return removal(
+        state,
+        token ->
+            Tokens.isOrphan(state, token)
+                || Tokens.isExpired(
+                    token, token.getKind() == TokenKind.TOKEN_KIND_API ? now.minus(KEPT) : now));
+  }
+
+  static List<Change> removal(ClusterState state, Predicate<Token> goes) {
+    return state.objects(Kinds.TOKEN).values().stream()
+        .filter(goes)
+        .map(token -> ChangeSets.remove(Kinds.TOKEN, token.getId()))
+        .toList();
+  }
+
+  private static Token.Builder owned(ClusterState state, String ref) throws Rejection {
+    var user = Lookup.object(state, Kinds.USER, ref);
+    return Token.newBuilder().setUserId(user.getId()).setUser(user.getSpec().getName());
+  }
+
+  private static Token shown(ClusterState state, Principal caller, Instant now) throws Rejection {
+    var token = state.objects(Kinds.TOKEN).get(caller.getTokenId());
+    if (token == null || Tokens.principal(state, token.getId(), now) == null) {
+      throw Rejection.precondition("the token or link was used, has expired or was revoked");
+    }
+    return token;
+  }
+
+  /// Lets a token expire at `end`, or with its parent if that is earlier.
+  private static void limit(ClusterState state, Token.Builder token, Instant end) {
+    var parent = state.objects(Kinds.TOKEN).get(token.getParentId());
+    token.setExpiresAt(
+        parent != null && Tokens.isExpired(parent, end)
+            ? parent.getExpiresAt()
+            : Times.timestamp(end));
+  }
+
+  /// The user's tokens of the same kind, the newest first. Admins without a user count as one.
+  private static List<Token> siblings(ClusterState state, Token.Builder token) {
+    return state.objects(Kinds.TOKEN).values().stream()
+        .filter(each -> each.getKind() == token.getKind())
+        .filter(each -> each.getUserId().equals(token.getUserId()))
+        .sorted(Comparator.comparingLong(each -> -each.getVersion().getIndex()))
+        .toList();
+  }
+
+  /// The oldest give way, so that forgotten logins lock nobody out.
+  private static List<Token> evicted(ClusterState state, Token.Builder token, int max) {
+    return siblings(state, token).stream().skip(max - 1).toList();
+  }
+
+  private static Admitted added(
+      ClusterState state, Token.Builder token, Credential credential, List<Token> removed)
+      throws Rejection {
+    if (state.objects(Kinds.TOKEN).size() - removed.size() >= Kinds.TOKEN.limit()) {
+      throw exhausted(
+          "the cluster has its limit of %d tokens, links and sessions: remove some first",
+          Kinds.TOKEN.limit());
+    }
+    token.setId(credential.id()).setHash(credential.hash());
+    var changes = new ArrayList<>(List.of(ChangeSets.create(Kinds.TOKEN, token.build())));
+    removed.forEach(
+        old -> changes.add(ChangeSets.remove(Kinds.TOKEN, old.getId(), old.getVersion())));
+    return new Admitted(credential.id(), changes, List.of());
+  }
+}

@@ -1,0 +1,242 @@
+package dev.skein.manager.access.read;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.model.ImageName;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.Event;
+import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.Image;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.RootCa;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ShareKind;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import dev.skein.state.Tenant;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// What one caller may see of one state. A kind of object that is not named here is for admins
+/// only. Made for one request, at no cost; not thread-safe.
+public final class ReadScope {
+  private static final Principal ADMIN =
+      Principal.newBuilder().setRole(UserRole.USER_ROLE_ADMIN).build();
+
+  private final Principal principal;
+  private final ClusterState state;
+  private final Tenant tenant;
+  private final Map<String, Redaction> redactions = new HashMap<>();
+
+  private ReadScope(Principal principal, ClusterState state) {
+    this.principal = principal;
+    this.state = state;
+    this.tenant = new Tenant(principal, state);
+  }
+
+  public static ReadScope of(Principal principal, ClusterState state) {
+    return new ReadScope(principal, state);
+  }
+
+  /// Of the caller whom this thread serves.
+  public static ReadScope current(ClusterState state) {
+    return of(Principals.CURRENT.get(), state);
+  }
+
+  /// An admin's.
+  public static ReadScope all(ClusterState state) {
+    return of(ADMIN, state);
+  }
+
+  /// The whole state, with what the caller may not see.
+  public ClusterState state() {
+    return state;
+  }
+
+  // ---- Which objects
+
+  public boolean isAdmin() {
+    return principal.getRole() == UserRole.USER_ROLE_ADMIN;
+  }
+
+  /// Whether the caller sees all stacks and what belongs to none: an admin, or a viewer without
+  /// stacks.
+  public boolean seesAll() {
+    return isAdmin()
+        || (principal.getRole() == UserRole.USER_ROLE_VIEWER && principal.getStacksCount() == 0);
+  }
+
+  /// The empty name stands for what belongs to no stack.
+  public boolean seesStack(String name) {
+    return seesAll()
+        || (Principals.has(principal, UserRole.USER_ROLE_VIEWER) && tenant.hasStack(name));
+  }
+
+  public boolean mayChangeStack(String name) {
+    return isAdmin()
+        || (principal.getRole() == UserRole.USER_ROLE_DEPLOYER && tenant.hasStack(name));
+  }
+
+  public boolean sees(@Nullable Service service) {
+    return service != null && seesStack(Stacks.owner(Kinds.SERVICE, service));
+  }
+
+  public boolean sees(Task task) {
+    return seesAll() || sees(state.service(task.getServiceId()));
+  }
+
+  public <M extends Message> boolean sees(Kind<M> kind, M object) {
+    return isAdmin()
+        || switch (object) {
+          case Service service -> sees(service);
+          case Task task -> sees(task);
+          case Network network when NetworkCatalog.isPredefined(network) -> true;
+          case Network network when network.getSpec().getIngress() -> true;
+          case Network network ->
+              sees(kind, network.getSpec().getName(), Stacks.owner(kind, object));
+          case Config config -> sees(kind, config.getSpec().getName(), Stacks.owner(kind, object));
+          case Stack stack -> seesStack(stack.getSpec().getName());
+          case Image image -> seesAll() || tenant.mayUse(image);
+          default -> sees(kind, "", "");
+        };
+  }
+
+  /// The same for an object that may be gone, of which only its name and its stack are known.
+  public boolean sees(Kind<?> kind, String name, String stack) {
+    return isAdmin()
+        || switch (ObjectKind.forNumber(kind.number())) {
+          case OBJECT_KIND_CLUSTER, OBJECT_KIND_NODE ->
+              Principals.has(principal, UserRole.USER_ROLE_VIEWER);
+          case OBJECT_KIND_SERVICE, OBJECT_KIND_TASK -> seesStack(stack);
+          case OBJECT_KIND_STACK -> seesStack(name);
+          case OBJECT_KIND_NETWORK ->
+              seesStack(stack) || tenant.isShared(ShareKind.SHARE_KIND_NETWORK, name);
+          case OBJECT_KIND_SECRET ->
+              seesStack(stack) || tenant.isShared(ShareKind.SHARE_KIND_SECRET, name);
+          case OBJECT_KIND_CONFIG ->
+              seesStack(stack) || tenant.isShared(ShareKind.SHARE_KIND_CONFIG, name);
+          case OBJECT_KIND_REPOSITORY, OBJECT_KIND_VOLUME_JOB -> seesAll();
+          case OBJECT_KIND_IMAGE -> seesAll() || seesTag(name);
+          case null, default -> false;
+        };
+  }
+
+  private boolean seesTag(String tag) {
+    return ImageName.isValid(tag) && tenant.mayUse(ImageName.parse(tag));
+  }
+
+  // ---- Which values
+
+  /// Whether the caller sees the values of variables, commands and configs in what it sees.
+  public boolean seesValues() {
+    return Principals.has(principal, UserRole.USER_ROLE_DEPLOYER);
+  }
+
+  /// An object that the caller sees, or a part of one, as the caller may read it. For a viewer, the
+  /// sentences in a service, task or stack also lose the values that they quote.
+  @SuppressWarnings("unchecked") // A copy is of the same type.
+  public <M extends Message> M redacted(M message) {
+    if (message instanceof Node node && !isAdmin()) {
+      return (M) redaction(node).apply(withoutForeign(node));
+    }
+    if (message instanceof Image image && !seesAll()) {
+      var tags = image.getTagsList().stream().filter(this::seesTag).toList();
+      var shown = image.toBuilder().clearRepositories().clearTags().addAllTags(tags);
+      return (M) redacted(image, shown.build());
+    }
+    if (message instanceof Cluster cluster && !isAdmin()) {
+      return (M) redaction(cluster).apply(outline(cluster));
+    }
+    return redacted(message, message);
+  }
+
+  /// An answer about a service, task or stack, whose sentences may quote that object's values.
+  @SuppressWarnings("unchecked") // A copy is of the same type.
+  public <M extends Message> M redacted(Message about, M answer) {
+    return seesValues() ? answer : (M) redaction(about).apply(answer);
+  }
+
+  /// Whether the caller may read, and so search for, the value of a label of what is no node.
+  public boolean seesLabel(String name) {
+    return seesValues() || Redaction.isShownLabel(name);
+  }
+
+  /// A difference between two specs, without the values that [#redacted] hides in them.
+  public FieldChange redacted(FieldChange change) {
+    return seesValues() ? change : DiffRedaction.redacted(change);
+  }
+
+  /// One of Skein's sentences about a service, task or stack, without the values that it quotes
+  /// and without the output of a health check.
+  public String sentence(Message about, String text) {
+    return seesValues() || text.isEmpty() ? text : redaction(about).sentence(text);
+  }
+
+  private Redaction redaction(Message about) {
+    return switch (about) {
+      case Service service -> redaction(service.getId(), () -> Stream.of(service));
+      case Task task ->
+          redaction(
+              task.getServiceId(), () -> Stream.ofNullable(state.service(task.getServiceId())));
+      case Stack stack -> redaction(stack.getId(), () -> parts(stack));
+      default -> redaction("", Stream::empty);
+    };
+  }
+
+  private Redaction redaction(String id, Supplier<Stream<? extends Message>> known) {
+    return redactions.computeIfAbsent(id, _ -> new Redaction(known.get().toList(), true));
+  }
+
+  private Stream<Message> parts(Stack stack) {
+    return Stream.concat(
+        stack.getRevisionsList().stream().map(revision -> Stacks.definition(state, revision)),
+        Stacks.members(state, Kinds.SERVICE, stack.getSpec().getName()).values().stream());
+  }
+
+  private Node withoutForeign(Node node) {
+    var shown = node.toBuilder().clearContainerAttachments().clearVolumeClaims();
+    if (node.hasDescription()) {
+      shown.getDescriptionBuilder().clearContainerNetworks().clearVolumes();
+    }
+    node.getVolumeClaimsList().stream()
+        .filter(claim -> seesAll() || sees(state.serviceByName(claim.getService())))
+        .forEach(shown::addVolumeClaims);
+    return shown.build();
+  }
+
+  /// Without the cluster's tokens, keys, backups, upgrades and moves.
+  private static Cluster outline(Cluster cluster) {
+    return Cluster.newBuilder()
+        .setId(cluster.getId())
+        .setVersion(cluster.getVersion())
+        .setCreatedAt(cluster.getCreatedAt())
+        .setUpdatedAt(cluster.getUpdatedAt())
+        .setSpec(cluster.getSpec().toBuilder().clearBackup().clearLabels())
+        .setRootCa(RootCa.newBuilder().setCertificate(cluster.getRootCa().getCertificate()))
+        .addAllDefaultAddrPool(cluster.getDefaultAddrPoolList())
+        .setSubnetSize(cluster.getSubnetSize())
+        .setDataPathPort(cluster.getDataPathPort())
+        .setFeatureLevel(cluster.getFeatureLevel())
+        .build();
+  }
+
+  // ---- Events
+
+  /// The event as the caller may read it; null if it is about something that the caller can't see.
+  public @Nullable Event shown(Event event) {
+    return isAdmin() ? event : EventScope.shown(this, event);
+  }
+}

@@ -1,0 +1,109 @@
+package dev.skein.manager.access.token;
+
+import com.google.protobuf.Empty;
+import dev.skein.manager.access.admission.TokenAdmission;
+import dev.skein.manager.admission.CreateRouteAuthority;
+import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.fact.ClusterApi;
+import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.ApiToken;
+import dev.skein.model.Credential;
+import dev.skein.model.Principals;
+import dev.skein.model.Sha256;
+import dev.skein.proto.v1.CreateTokenRequest;
+import dev.skein.proto.v1.CreatedToken;
+import dev.skein.proto.v1.RemoveTokenRequest;
+import dev.skein.proto.v1.TokenKind;
+import dev.skein.proto.v1.TokensGrpc;
+import dev.skein.proto.v1.Version;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.IdSource;
+import io.grpc.StatusException;
+import io.grpc.stub.StreamObserver;
+import java.security.SecureRandom;
+import java.time.InstantSource;
+import java.util.function.Function;
+
+/// Makes and removes tokens, links and sessions. Only the leader can serve it. Thread-safe.
+public final class TokenService extends TokensGrpc.TokensImplBase {
+  private final ClusterStore store;
+  private final Mutations mutations;
+  private final SecureRandom random;
+  private final InstantSource clock;
+
+  public TokenService(
+      ClusterStore store, Mutations mutations, SecureRandom random, InstantSource clock) {
+    this.store = store;
+    this.mutations = mutations;
+    this.random = random;
+    this.clock = clock;
+  }
+
+  @Override
+  public void getIndex(Empty request, StreamObserver<Version> observer) {
+    Answer.to(
+        observer, () -> Version.newBuilder().setIndex(Answer.await(store.read()).index()).build());
+  }
+
+  @Override
+  public void create(CreateTokenRequest request, StreamObserver<CreatedToken> observer) {
+    var caller = Principals.CURRENT.get();
+    issue(
+        observer,
+        made ->
+            request.getKind() == TokenKind.TOKEN_KIND_LINK
+                ? new TokenAdmission.CreateLink(request.getUser(), caller, made, clock.instant())
+                : new TokenAdmission.Create(request, made, clock.instant()));
+  }
+
+  @Override
+  public void beginSession(Empty request, StreamObserver<CreatedToken> observer) {
+    var caller = Principals.CURRENT.get();
+    issue(observer, made -> new TokenAdmission.BeginSession(caller, made, clock.instant()));
+  }
+
+  @Override
+  public void endSession(Empty request, StreamObserver<Version> observer) {
+    var end = new TokenAdmission.EndSession(Principals.CURRENT.get(), clock.instant());
+    Answer.to(observer, () -> mutations.commit(end).version());
+  }
+
+  @Override
+  public void remove(RemoveTokenRequest request, StreamObserver<Version> observer) {
+    Answer.to(
+        observer, () -> mutations.commit(new TokenAdmission.Remove(request.getRef())).version());
+  }
+
+  private void issue(StreamObserver<CreatedToken> observer, Function<Credential, Mutation> change) {
+    var credential = Credential.create(new IdSource(random).next(), random);
+    Answer.to(
+        observer,
+        () -> {
+          var done = mutations.commit(change.apply(credential));
+          var token = done.admitted().changes().getFirst().getCreate().getToken();
+          var created = CreatedToken.newBuilder().setId(token.getId()).setIndex(done.index());
+          if (token.hasExpiresAt()) {
+            created.setExpiresAt(token.getExpiresAt());
+          }
+          var isForApi = token.getKind() == TokenKind.TOKEN_KIND_API;
+          return created
+              .setToken(isForApi ? withDirections(credential) : credential.text())
+              .build();
+        });
+  }
+
+  /// Adds what a client needs to find the managers and to recognise them.
+  private String withDirections(Credential credential)
+      throws Rejection, StatusException, InterruptedException {
+    if (!Lookup.cluster(store.state()).hasRouteAuthority()) {
+      var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
+    }
+    var root = Lookup.cluster(store.state()).getRouteAuthority().getCertificate();
+    var digest = Sha256.hex(Pem.decode(Pem.CERTIFICATE, root));
+    return new ApiToken(credential.text(), digest, ClusterApi.addresses(store.state())).text();
+  }
+}

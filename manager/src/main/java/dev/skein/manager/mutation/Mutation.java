@@ -1,0 +1,101 @@
+package dev.skein.manager.mutation;
+
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.CreateObjectRequest;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.RemoveNodeRequest;
+import dev.skein.proto.v1.RemoveObjectRequest;
+import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.UpdateClusterRequest;
+import dev.skein.proto.v1.UpdateNodeRequest;
+import dev.skein.proto.v1.UpdateObjectRequest;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.proto.v1.Version;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+
+/// A requested change. It carries all ids and times, so that
+/// [dev.skein.manager.admission.Admission] can repeat its decision on a newer state.
+public sealed interface Mutation {
+  /// A mutation that needs nothing but the state, and so brings its own rules.
+  non-sealed interface WithRules extends Mutation {
+    Admitted decide(ClusterState state) throws Rejection;
+
+    /// The lowest role that may ask for it.
+    default UserRole role() {
+      return UserRole.USER_ROLE_ADMIN;
+    }
+  }
+
+  /// A mutation that a deployer may ask for. Admission checks that the changes concern only the
+  /// deployer's stacks.
+  interface ForDeployers extends WithRules {
+    @Override
+    default UserRole role() {
+      return UserRole.USER_ROLE_DEPLOYER;
+    }
+  }
+
+  /// Creates a service.
+  ///
+  /// @param id id of the new service
+  /// @param now start of a job's first iteration
+  record CreateService(CreateServiceRequest request, String id, Instant now) implements Mutation {}
+
+  /// Changes a service's spec, rolls it back, or promotes its canaries.
+  ///
+  /// @param now start of a rollback or of a job's iteration
+  record UpdateService(UpdateServiceRequest request, Instant now) implements Mutation {}
+
+  /// Changes the replicas of an autoscaled service, as decided by the leader.
+  ///
+  /// @param spec autoscaling settings that the decision was based on
+  /// @param message the change and its reason
+  record Autoscale(
+      String serviceId,
+      dev.skein.proto.v1.Autoscale spec,
+      long from,
+      long to,
+      String message,
+      Instant now)
+      implements Mutation {}
+
+  /// Removes a service, after its tasks have drained and stopped.
+  record RemoveService(RemoveServiceRequest request) implements Mutation {}
+
+  /// Changes a node's spec.
+  ///
+  /// @param now start of a drain
+  record UpdateNode(UpdateNodeRequest request, Instant now) implements Mutation {}
+
+  /// Removes a node.
+  record RemoveNode(RemoveNodeRequest request) implements Mutation {}
+
+  /// Creates an object of a kind without mutations of its own.
+  ///
+  /// @param id id of the new object
+  record CreateObject(CreateObjectRequest request, String id) implements Mutation {}
+
+  /// Changes the spec of such an object.
+  ///
+  /// @param id id of a new version
+  record UpdateObject(UpdateObjectRequest request, String id, Instant now) implements Mutation {}
+
+  /// Removes such an object.
+  record RemoveObject(RemoveObjectRequest request) implements Mutation {}
+
+  /// Changes the cluster's spec, join tokens, unlock key or root.
+  record UpdateCluster(UpdateClusterRequest request, Instant now) implements Mutation {}
+
+  /// Refuses a request based on an outdated spec. Changes to other parts of the object don't
+  /// matter. A request without a version applies to the current object.
+  ///
+  /// @param specIndex version at which the spec last changed
+  static void requireVersion(boolean given, Version seen, long specIndex, Version stored)
+      throws Rejection {
+    if (given && (seen.getIndex() < specIndex || seen.getIndex() > stored.getIndex())) {
+      throw Rejection.outOfSequence();
+    }
+  }
+}

@@ -1,5 +1,0 @@
-/// What a caller may see of the state, and copies of objects without their secrets.
-@NullMarked
-package dev.skein.manager.sight;
-
-import org.jspecify.annotations.NullMarked;

@@ -3,7 +3,7 @@ package dev.skein.node;
 import static java.util.Objects.requireNonNull;
 
 import dev.skein.api.backend.Monitor;
-import dev.skein.api.route.system.LabRoutes;
+import dev.skein.api.endpoint.dashboard.LabEndpoints;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.member.RaftMetrics;
 import dev.skein.node.member.Member;
@@ -199,7 +199,7 @@ final class NodeMonitor implements Monitor {
     var worker = member == null ? null : member.worker();
     var manager = member == null ? null : member.manager().running();
     var pulse = LabPulse.newBuilder().setConnected(worker != null && worker.isConnected());
-    pulse.setLocalCluster(System.getenv(LabRoutes.SOCKET_VARIABLE) != null);
+    pulse.setLocalCluster(System.getenv(LabEndpoints.SOCKET_VARIABLE) != null);
     if (manager != null) {
       var raft = manager.raft();
       pulse.setManager(true).setHearsLeader(RaftMetrics.hasLeader(raft));

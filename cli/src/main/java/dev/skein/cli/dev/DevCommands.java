@@ -1,11 +1,11 @@
 package dev.skein.cli.dev;
 
 import com.google.gson.JsonObject;
+import dev.skein.api.endpoint.dashboard.LabEndpoints;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.api.route.system.LabRoutes;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
-import dev.skein.cli.command.system.DashboardCommand;
+import dev.skein.cli.command.dashboard.DashboardCommand;
 import dev.skein.cli.daemon.DaemonCommand;
 import dev.skein.cli.dev.DevCluster.Layout;
 import dev.skein.cli.format.Table;
@@ -169,7 +169,7 @@ public final class DevCommands implements CommandProvider {
     words.addAll(options);
     Files.write(node.optionsFile(), words);
     var variables = new HashMap<>(HostServices.proxyVariables(context.environment()));
-    variables.put(LabRoutes.SOCKET_VARIABLE, LabSocket.path(root).toString());
+    variables.put(LabEndpoints.SOCKET_VARIABLE, LabSocket.path(root).toString());
     if (node.isIsolated() && NodeContainerd.isInstalled() && !namesContainerd(context)) {
       variables.putAll(new NodeContainerd(node).create());
     }

@@ -14,6 +14,10 @@ import dev.skein.api.backend.ServiceNames;
 import dev.skein.api.endpoint.access.AuditEndpoints;
 import dev.skein.api.endpoint.access.TokenEndpoints;
 import dev.skein.api.endpoint.access.UserEndpoints;
+import dev.skein.api.endpoint.dashboard.DashboardEndpoints;
+import dev.skein.api.endpoint.dashboard.LabEndpoints;
+import dev.skein.api.endpoint.dashboard.SettingEndpoints;
+import dev.skein.api.endpoint.dashboard.ViewEndpoints;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
@@ -45,15 +49,11 @@ import dev.skein.api.route.swarm.NodeRoutes;
 import dev.skein.api.route.swarm.SwarmRoutes;
 import dev.skein.api.route.swarm.UpgradeRoutes;
 import dev.skein.api.route.swarm.VolumeBackupRoutes;
-import dev.skein.api.route.system.DashboardRoutes;
 import dev.skein.api.route.system.EventRoutes;
 import dev.skein.api.route.system.Inventory;
-import dev.skein.api.route.system.LabRoutes;
 import dev.skein.api.route.system.MonitorRoutes;
 import dev.skein.api.route.system.SkeinRoutes;
 import dev.skein.api.route.system.SystemRoutes;
-import dev.skein.api.route.view.ChangeRoutes;
-import dev.skein.api.route.view.ViewRoutes;
 import dev.skein.model.Principals;
 import dev.skein.state.Kinds;
 import io.grpc.Channel;
@@ -76,7 +76,7 @@ public final class RouteTable {
       Channel control,
       LocalNode node,
       Monitor monitor,
-      DashboardRoutes.Page dashboard,
+      DashboardEndpoints.Page dashboard,
       InstantSource clock,
       RandomGenerator random) {
     var gate = new AccessGate(node, monitor, clock);
@@ -104,8 +104,8 @@ public final class RouteTable {
     table.addAll(new ClusterImageRoutes(images).operations());
     var registry = new RegistryRoutes(node, images);
     table.addAll(registry.operations());
-    table.addAll(new ViewRoutes(client).operations());
-    table.addAll(new ChangeRoutes(client, registry).operations());
+    table.addAll(new ViewEndpoints(client).operations());
+    table.addAll(new SettingEndpoints(client, registry).operations());
     table.addAll(new ConfigRoutes(client, Kinds.CONFIG).operations());
     table.addAll(new ConfigRoutes(client, Kinds.SECRET).operations());
     table.addAll(new ContainerRoutes(containers, node, tasks, host, names, clock).operations());
@@ -119,12 +119,12 @@ public final class RouteTable {
     table.addAll(new ClusterVolumeRoutes(client).operations());
     table.addAll(new VolumeBackupRoutes(client).operations());
     table.addAll(new MonitorRoutes(monitor).operations(VIEW));
-    table.addAll(new DashboardRoutes(client, dashboard).operations());
+    table.addAll(new DashboardEndpoints(client, dashboard).operations());
     table.addAll(new AuditEndpoints(monitor).operations());
     table.addAll(new UserEndpoints(client).operations());
     table.addAll(new TokenEndpoints(client).operations());
-    var lab = System.getenv(LabRoutes.SOCKET_VARIABLE);
-    table.addAll(new LabRoutes(lab, node, monitor).operations());
+    var lab = System.getenv(LabEndpoints.SOCKET_VARIABLE);
+    table.addAll(new LabEndpoints(lab, node, monitor).operations());
     table.addAll(new RearrangeRoutes(client).operations());
     table.addAll(new SkeinRoutes(config, client, node, host, clock.instant()).operations());
     table.add(

@@ -1,12 +1,12 @@
 package dev.skein.manager.stack;
 
-import static dev.skein.manager.view.Onlooker.ref;
+import static dev.skein.manager.dashboard.ViewFixture.ref;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import dev.skein.manager.dashboard.ViewFixture;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.view.Onlooker;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.ResourceRow;
 import dev.skein.proto.v1.RevisionSummary;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /// What the views show of a stack's deployments.
 final class RevisionViewTest extends StackWorld {
-  @AutoClose private final Onlooker user = new Onlooker(world);
+  @AutoClose private final ViewFixture user = new ViewFixture(world);
 
   private RevisionView revision(long number) {
     return user.ask(user.views::getRevision, ref("shop").setRevision(number));

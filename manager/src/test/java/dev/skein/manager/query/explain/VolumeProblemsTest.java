@@ -5,6 +5,7 @@ import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMinutes;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.dashboard.ViewFixture;
 import dev.skein.manager.fact.BackupStates;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.VolumeJobs;
@@ -12,7 +13,6 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.volume.VolumeWorld;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.view.Onlooker;
 import dev.skein.metrics.Latency;
 import dev.skein.metrics.Metrics;
 import dev.skein.proto.v1.NodeAvailability;
@@ -161,7 +161,7 @@ class VolumeProblemsTest {
     assertThat(bad().getLast()).startsWith("3 more");
     assertThat(missing().getFirst()).contains("and 2 more");
 
-    try (var user = new Onlooker(world)) {
+    try (var user = new ViewFixture(world)) {
       assertThat(user.overview().getProblemsList())
           .allMatch(problem -> problem.getText().contains("sesame"))
           .map(Problem::getName)

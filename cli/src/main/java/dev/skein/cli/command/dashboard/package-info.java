@@ -1,0 +1,5 @@
+/// `skein dashboard`.
+@NullMarked
+package dev.skein.cli.command.dashboard;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,161 @@
+package dev.skein.api.dashboard;
+
+import com.google.gson.JsonObject;
+import com.google.protobuf.ByteString;
+import dev.skein.api.access.Authenticator;
+import dev.skein.api.access.SessionLogin;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Client;
+import dev.skein.api.http.Head;
+import dev.skein.api.http.Request;
+import dev.skein.api.http.Responder;
+import dev.skein.api.http.Response;
+import dev.skein.api.http.WebSocket;
+import dev.skein.api.json.ProtoJson;
+import dev.skein.api.operation.Reply;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.TokenKind;
+import io.netty.handler.codec.http.cookie.ServerCookieDecoder;
+import java.io.IOException;
+import java.time.InstantSource;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/// Logs browsers in and out, and admits their tabs. A session's text is split into a cookie, which
+/// no script can read, and a key, which no other port of the same host gets. Thread-safe.
+final class BrowserSessions {
+  private static final int KEY_CHARS = 32;
+  private static final int TABS_MAX = 100;
+  private static final int ENDED = 4401;
+  private static final int TOO_MANY = 4429;
+  private static final int INVALID = 1008;
+  private static final int CHANGED = 1012;
+  private static final int UNSURE = 1013;
+
+  private final SessionLogin sessions;
+  private final LocalNode node;
+  private final SharedWatches watches;
+  private final InstantSource clock;
+  private final Map<String, Integer> tabsByUser = new ConcurrentHashMap<>();
+
+  BrowserSessions(
+      SessionLogin sessions, LocalNode node, SharedWatches watches, InstantSource clock) {
+    this.sessions = sessions;
+    this.node = node;
+    this.watches = watches;
+    this.clock = clock;
+  }
+
+  Response logIn(Head head, String cookie, ByteString body) throws Exception {
+    var code = UserText.pasted(DashboardCall.text(Request.json(body), "Code"));
+    var session = sessions.begin(code, Client.current().from());
+    var text = session.getToken();
+    var half = text.length() - KEY_CHARS;
+    var seconds = session.getExpiresAt().getSeconds() - clock.instant().getEpochSecond();
+    var answer = new JsonObject();
+    answer.addProperty("Key", text.substring(half));
+    return withCookie(head, cookie + "=" + text.substring(0, half), seconds, answer);
+  }
+
+  Response logOut(Head head, String cookie) throws Exception {
+    sessions.end(
+        authenticate(session(head, cookie, head.header("X-Skein-Key"))), Client.current().from());
+    return withCookie(head, cookie + "=", 0, new JsonObject());
+  }
+
+  private static Response withCookie(Head head, String pair, long seconds, JsonObject body) {
+    var cookie = pair + "; Path=/; HttpOnly; SameSite=Strict; Max-Age=" + seconds;
+    return new Response.Text(
+        200,
+        body + "\n",
+        Map.of(
+            "Content-Type",
+            Reply.JSON,
+            "Set-Cookie",
+            cookie + (head.isSecure() ? "; Secure" : "")));
+  }
+
+  private static String session(Head head, String name, String key) {
+    for (var cookie : ServerCookieDecoder.STRICT.decodeAll(head.header("Cookie"))) {
+      if (cookie.name().equals(name) && key.length() == KEY_CHARS) {
+        return cookie.value() + key;
+      }
+    }
+    throw new ApiException(401, "not logged in: run \"skein dashboard\" for a link");
+  }
+
+  private Principal authenticate(String session) throws InterruptedException {
+    var from = Client.current().from();
+    return sessions.logins().authenticate(session, TokenKind.TOKEN_KIND_SESSION, from);
+  }
+
+  /// Serves a tab from its first message to its end.
+  void hold(WebSocket socket, Head head, String cookie, Responder api)
+      throws IOException, InterruptedException {
+    try {
+      var first = socket.receive();
+      if (first != null) {
+        admit(socket, session(head, cookie, DashboardCall.text(Request.json(first), "Key")), api);
+      }
+    } catch (ApiException e) {
+      var code =
+          switch (e.httpStatus()) {
+            case 400 -> INVALID;
+            case 401 -> ENDED;
+            case 429 -> TOO_MANY;
+            default -> UNSURE;
+          };
+      socket.close(code, e.getMessage());
+    }
+  }
+
+  private void admit(WebSocket socket, String session, Responder api)
+      throws IOException, InterruptedException {
+    var lab = new LabSession(session, node, sessions.monitor(), clock, api);
+    var admin = lab.admin();
+    if (admin == null) {
+      // The check of the session would wait for an election, and the page would hear nothing.
+      var problem = watches.raftProblem();
+      if (problem != null) {
+        throw ApiException.unavailable(problem);
+      }
+      var principal = authenticate(session);
+      try (var _ =
+          sessions.logins().watch(principal, end -> socket.close(code(end), end.reason()))) {
+        serve(socket, principal, api, watches);
+      }
+    } else {
+      try (var _ = lab.watch(() -> socket.close(CHANGED, "there is a leader again"))) {
+        // Watches of its own, so that it neither gets other tabs' answers nor gives them refusals.
+        serve(socket, admin, lab, watches.unshared());
+      }
+    }
+  }
+
+  private void serve(WebSocket socket, Principal principal, Responder api, SharedWatches shared)
+      throws IOException, InterruptedException {
+    int tabs = tabsByUser.merge(principal.getUser(), 1, Integer::sum);
+    try {
+      if (tabs > TABS_MAX) {
+        throw new ApiException(429, "a user may have " + TABS_MAX + " tabs open: close some");
+      }
+      var welcome = new JsonObject();
+      welcome.add("Principal", ProtoJson.toJson(principal));
+      welcome.addProperty("Node", node.description().getHostname());
+      socket.send(ByteString.copyFromUtf8(welcome.toString()));
+      new DashboardSocket(socket, principal, api, shared).serve();
+    } finally {
+      tabsByUser.computeIfPresent(principal.getUser(), (_, open) -> open == 1 ? null : open - 1);
+    }
+  }
+
+  private static int code(Authenticator.End end) {
+    return switch (end) {
+      case ENDED -> ENDED;
+      case CHANGED -> CHANGED;
+      case UNSURE -> UNSURE;
+    };
+  }
+}

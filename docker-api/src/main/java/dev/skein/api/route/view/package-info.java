@@ -1,5 +1,0 @@
-/// The operations of the page: summaries of the cluster, and changes that need no whole spec.
-@NullMarked
-package dev.skein.api.route.view;
-
-import org.jspecify.annotations.NullMarked;

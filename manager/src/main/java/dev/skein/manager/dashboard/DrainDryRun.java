@@ -1,0 +1,245 @@
+package dev.skein.manager.dashboard;
+
+import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
+import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
+import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
+import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
+
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
+import dev.skein.manager.fact.Services;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.allocate.AddressPlanner;
+import dev.skein.manager.plan.allocate.AllocatePlanner;
+import dev.skein.manager.plan.loop.ControlCore;
+import dev.skein.manager.plan.migrate.MigrationRules;
+import dev.skein.manager.plan.restart.EvictPlanner;
+import dev.skein.manager.plan.schedule.SchedulePlanner;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.plan.volume.DrainPlanner;
+import dev.skein.manager.plan.volume.VolumeTargets;
+import dev.skein.model.Defaults;
+import dev.skein.model.GoDuration;
+import dev.skein.model.Mode;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.DrainPreview;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.IdSource;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+
+/// Drains a node in a copy of the state, with the real planners, to say where its tasks would go.
+record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
+  private static final int STEPS_MAX = 200;
+  private static final int NAMES_MAX = 10;
+
+  /// Services that share a volume are placed one after the other.
+  private static final int ROUNDS_MAX = 50;
+
+  DrainPreview preview() {
+    var tasks =
+        survey.state.tasksOfNode(node.getId()).stream()
+            .filter(task -> TaskStates.isLive(task) && !survey.isLost(task))
+            .toList();
+    var after = tasks.isEmpty() ? survey.state : drained();
+    var waits = new WaitReasons(after);
+    var steps = new ArrayList<DrainPreview.Step>();
+    var targets = new VolumeTargets(survey.state);
+    var moves = migrations(targets);
+    if (moveVolumes) {
+      volumeMoves(targets).forEach(moves::putIfAbsent);
+    }
+    var held = new TreeSet<String>(ViewText::compare);
+    var budgets = new HashMap<String, Long>();
+    for (var task : tasks) {
+      var service = survey.state.service(task.getServiceId());
+      if (service == null || !Services.getsTasks(service)) {
+        continue;
+      }
+      var move = moves.get(task.getId());
+      if (move != null) {
+        steps.add(move.setTask(new TaskViews(survey).name(service, task)).build());
+        continue;
+      }
+      var filling = Lineage.of(after, Slot.of(task)).filling();
+      steps.add(step(service, task, filling.isEmpty() ? task : waits.explained(filling.getLast())));
+      if (stopsFirst(service)
+          && budgets.computeIfAbsent(
+                  service.getId(), _ -> DisruptionBudget.of(survey.state, service).left())
+              == 0) {
+        held.add(service.getSpec().getName());
+      }
+    }
+    steps.sort(
+        Comparator.comparingInt((DrainPreview.Step step) -> Conditions.rank(step.getCondition()))
+            .thenComparing(DrainPreview.Step::getTask, ViewText::compare));
+    var preview = DrainPreview.newBuilder().setTotal(steps.size());
+    steps.stream().limit(STEPS_MAX).forEach(preview::addSteps);
+    DrainPlanner.warnings(survey.state, node, NAMES_MAX)
+        .forEach(each -> preview.addWarnings(each + "."));
+    if (survey.state.nodes().values().stream().noneMatch(this::isAlternative)) {
+      preview.addWarnings("No other node takes tasks.");
+    }
+    if (!held.isEmpty()) {
+      preview.addWarnings(
+          "The tasks of %s stay until the drain's deadline of %s, unless --max-unavailable allows them to stop earlier."
+              .formatted(
+                  ViewText.some(held, NAMES_MAX),
+                  GoDuration.format(
+                      TimeUnit.NANOSECONDS.convert(Defaults.drainDeadline(node.getSpec())))));
+    }
+    return preview.build();
+  }
+
+  /// The outcomes for the machines that can migrate, by the ids of their tasks.
+  private Map<String, DrainPreview.Step.Builder> migrations(VolumeTargets targets) {
+    var moves = new HashMap<String, DrainPreview.Step.Builder>();
+    for (var task : DrainPlanner.machines(survey.state, node)) {
+      if (MigrationRules.canMigrate(survey.state, task)) {
+        var group = Migrations.group(survey.state, task);
+        var targetId =
+            Migrations.arriving(survey.state).stream()
+                .filter(each -> each.getId().equals(task.getId()))
+                .map(Task::getNodeId)
+                .findAny()
+                .orElse(null);
+        var best = targetId == null ? targets.best(group, Migrations.TYPE, _ -> true) : null;
+        if (best != null) {
+          targetId = best.getId();
+          targets.reserve(group, targetId);
+        }
+        var step = DrainPreview.Step.newBuilder();
+        moves.put(
+            task.getId(),
+            targetId == null
+                ? step.setCondition(CONDITION_FAILING)
+                    .setRemark("no node that suits it has room: it stops at the drain's deadline")
+                : step.setCondition(CONDITION_HEALTHY)
+                    .setTo(survey.nodeName(targetId))
+                    .setRemark("migrates live"));
+      }
+    }
+    return moves;
+  }
+
+  /// The outcomes for replicas with volumes, by the ids of their tasks.
+  private Map<String, DrainPreview.Step.Builder> volumeMoves(VolumeTargets targets) {
+    var moves = new HashMap<String, DrainPreview.Step.Builder>();
+    for (var group : DrainPlanner.groups(survey.state, node, survey.now)) {
+      var obstacle = DrainPlanner.obstacle(survey.state, node, group, survey.now);
+      var target =
+          obstacle == null
+              ? targets.best(group, VolumeJobType.VOLUME_JOB_TYPE_MOVE, _ -> true)
+              : null;
+      var step = DrainPreview.Step.newBuilder();
+      if (target == null) {
+        step.setCondition(CONDITION_FAILING)
+            .setRemark(
+                ViewText.shortened(
+                    "its volumes can't move: "
+                        + Objects.requireNonNullElse(obstacle, "no node has room")));
+      } else {
+        targets.reserve(group, target.getId());
+        step.setCondition(CONDITION_DEGRADED)
+            .setTo(survey.nodeName(target.getId()))
+            .setRemark(
+                ViewText.shortened(
+                    "stops for a moment, and takes along "
+                        + ViewText.some(group.volumes(), NAMES_MAX)));
+      }
+      group.tasks().forEach(task -> moves.put(task.getId(), step));
+    }
+    return moves;
+  }
+
+  private boolean isAlternative(Node other) {
+    return !other.getId().equals(node.getId())
+        && NodeStates.isReady(other)
+        && NodeStates.isActive(other);
+  }
+
+  /// The state at the end of a drain whose deadline has passed, before any new task has started.
+  private ClusterState drained() {
+    var drained = node.toBuilder().setDrainStartedAt(Times.timestamp(survey.now));
+    drained
+        .getSpecBuilder()
+        .setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN)
+        .setDrainDeadline(Times.proto(Duration.ZERO))
+        .clearMoveVolumes();
+    var drain = ChangeSets.of(survey.now, ChangeSets.update(drained.build()));
+    // The same ids each time, so that the same state gives the same answer.
+    var tasks = new TaskFactory(new IdSource(new Random(0)));
+    var core =
+        new ControlCore(
+            List.of(
+                new EvictPlanner(tasks),
+                new AllocatePlanner(),
+                new AddressPlanner(),
+                new SchedulePlanner()),
+            survey.state.apply(survey.state.index() + 1, List.of(drain)).state());
+    for (var round = 0; round < ROUNDS_MAX && core.hasWork(survey.now); round++) {
+      var before = core.state();
+      var applied = before.apply(before.index() + 1, core.plan(survey.now));
+      if (!applied.changes().isEmpty()) {
+        core.observe(new Commit(before.index() + 1, before, applied.state(), applied.changes()));
+      }
+    }
+    return core.state();
+  }
+
+  private DrainPreview.Step step(Service service, Task task, Task successor) {
+    var step = DrainPreview.Step.newBuilder().setTask(new TaskViews(survey).name(service, task));
+    if (task.getSlot() == 0) {
+      return step.setCondition(CONDITION_IDLE)
+          .setRemark("stops: a global service has no other place for it")
+          .build();
+    }
+    if (Lineage.wasNeverAssigned(successor) || successor.getNodeId().equals(node.getId())) {
+      return step.setCondition(CONDITION_FAILING)
+          .setRemark(ViewText.shortened(successor.getStatus().getErr()))
+          .build();
+    }
+    var remarks = new ArrayList<String>();
+    var volumes = VolumeHomes.volumesOf(service.getSpec().getTaskTemplate());
+    if (!volumes.isEmpty()) {
+      remarks.add("leaves its data behind in " + ViewText.some(volumes, NAMES_MAX));
+    }
+    if (Jobs.isJob(service)) {
+      remarks.add("begins its work again");
+    } else if (stopsFirst(service) && survey.standing(service).running() == 1) {
+      remarks.add("the service is unavailable until it has started there");
+    }
+    return step.setTo(survey.nodeName(successor.getNodeId()))
+        .setCondition(remarks.isEmpty() ? CONDITION_HEALTHY : CONDITION_DEGRADED)
+        .setRemark(ViewText.shortened(String.join("; ", remarks)))
+        .build();
+  }
+
+  private static boolean stopsFirst(Service service) {
+    return Mode.of(service.getSpec()) == Mode.REPLICATED
+        && Defaults.updateOrder(service.getSpec().getUpdateConfig())
+            != UpdateOrder.UPDATE_ORDER_START_FIRST;
+  }
+}

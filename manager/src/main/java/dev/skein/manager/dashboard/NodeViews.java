@@ -1,0 +1,182 @@
+package dev.skein.manager.dashboard;
+
+import static dev.skein.proto.v1.Condition.CONDITION_CHANGING;
+import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
+import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
+import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
+import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
+
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Condition;
+import dev.skein.proto.v1.Load;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeRow;
+import dev.skein.proto.v1.NodeRows;
+import dev.skein.proto.v1.NodeView;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ViewQuery;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// Nodes. Their tallies count only the tasks that the caller sees.
+final class NodeViews {
+  private static final double MEMORY_SHARE_MAX = 0.95;
+
+  /// A node renews its certificate long before only this part of its lifetime is left.
+  private static final int CERTIFICATE_PARTS = 10;
+
+  private final ViewContext context;
+  private final Map<String, Conditions> tasks = new HashMap<>();
+
+  NodeViews(ViewContext context) {
+    this.context = context;
+    for (var service : context.services().toList()) {
+      for (var rated : context.standing(service).tasks) {
+        tasks
+            .computeIfAbsent(rated.task().getNodeId(), _ -> new Conditions())
+            .add(rated.condition());
+      }
+    }
+  }
+
+  NodeRows list(ViewQuery query) {
+    var page = ResultPage.of(context.state.nodes().values().stream().map(this::entry), query);
+    var rows =
+        NodeRows.newBuilder().addAllRows(page.rows()).setTotal(page.total()).setTally(page.tally());
+    context.state.nodes().values().stream()
+        .filter(context::leads)
+        .forEach(leader -> rows.setJoinAddress(leader.getManagerStatus().getAddr()));
+    return rows.build();
+  }
+
+  private ResultPage.Entry<NodeRow> entry(Node node) {
+    var row = row(node);
+    var labels = node.getSpec().getLabelsMap().entrySet();
+    return new ResultPage.Entry<>(
+        row.getName(),
+        row.getCondition(),
+        node.getUpdatedAt(),
+        () -> context.load(node),
+        () ->
+            Stream.concat(
+                Stream.of(row.getAddress(), row.getRole(), row.getState()),
+                labels.stream().map(label -> label.getKey() + "=" + label.getValue())),
+        () -> row);
+  }
+
+  NodeView get(ViewQuery query, RecentEvents timeline) throws Rejection {
+    var node = Lookup.node(context.state, query.getRef());
+    return NodeView.newBuilder()
+        .setNode(row(node))
+        .putAllLabels(node.getSpec().getLabelsMap())
+        .addAllFacts(SettingsText.of(context.sight.redacted(node)))
+        .addAllProblems(problems(node))
+        .addAllEvents(timeline.of(context, "node.id", node.getId()))
+        .build();
+  }
+
+  NodeRow row(Node node) {
+    var state = state(node);
+    var condition =
+        switch (state) {
+          case "draining", "unknown" -> CONDITION_CHANGING;
+          case "drained", "down" -> CONDITION_IDLE;
+          default -> CONDITION_HEALTHY;
+        };
+    var problems = problems(node);
+    var resources = node.getDescription().getResources();
+    var row =
+        NodeRow.newBuilder()
+            .setId(node.getId())
+            .setName(NodeNames.of(node))
+            .setRole(
+                !node.hasManagerStatus() ? "worker" : context.leads(node) ? "leader" : "manager")
+            .setCondition(problems.isEmpty() ? condition : problems.getFirst().getCondition())
+            .setState(state)
+            .setAvailability(node.getSpec().getAvailability())
+            .setAddress(node.getStatus().getAddr())
+            .setVersion(node.getDescription().getEngine().getEngineVersion())
+            .setTasks(tasks.getOrDefault(node.getId(), new Conditions()).tally())
+            .setCapacity(ViewContext.load(resources.getNanoCpus(), resources.getMemoryBytes()));
+    context.load(node).ifPresent(row::setLoad);
+    return row.build();
+  }
+
+  private String state(Node node) {
+    if (NodeStates.isDown(node)) {
+      return "down";
+    }
+    if (node.hasManagerStatus() && context.isUnreachable(node)) {
+      return "unreachable";
+    }
+    if (!NodeStates.isReady(node)) {
+      return "unknown";
+    }
+    if (Requirements.isDrained(node)) {
+      var left = context.state.tasksOfNode(node.getId()).stream();
+      return left.anyMatch(task -> Lineage.mayStillRun(task, context.state))
+          ? "draining"
+          : "drained";
+    }
+    return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_PAUSE
+        ? "paused"
+        : "ready";
+  }
+
+  /// The worst first. A worker that was drained before it went down is no problem.
+  List<Problem> problems(Node node) {
+    var name = NodeNames.of(node);
+    if (NodeStates.isDown(node)) {
+      var isPlanned =
+          !node.hasManagerStatus()
+              && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN;
+      var why = node.getStatus().getMessage();
+      var text =
+          "Node %s is down%s. Start its daemon, and run \"skein doctor\" there."
+              .formatted(name, why.isEmpty() ? "" : ": " + why);
+      return isPlanned ? List.of() : List.of(problem(node, CONDITION_FAILING, text));
+    }
+    var texts = new ArrayList<String>();
+    if (node.hasManagerStatus() && context.isUnreachable(node)) {
+      texts.add("Manager " + name + " does not answer the leader. Run \"skein doctor\" there.");
+    }
+    if (!node.getManagerProblem().isEmpty()) {
+      texts.add("Node %s is not a manager yet: %s.".formatted(name, node.getManagerProblem()));
+    }
+    var used = context.load(node).map(Load::getMemoryBytes).orElse(0L);
+    var memory = node.getDescription().getResources().getMemoryBytes();
+    if (memory > 0 && used > memory * MEMORY_SHARE_MAX) {
+      texts.add("Node " + name + " is nearly out of memory. See \"skein node top " + name + "\".");
+    }
+    var cluster = context.state.cluster();
+    if (cluster != null && node.hasCertificateExpiresAt()) {
+      var end = Times.instant(node.getCertificateExpiresAt());
+      var notice =
+          Math.min(
+              Defaults.nodeCertificateExpiry(cluster).toSeconds() / CERTIFICATE_PARTS,
+              Defaults.NODE_CERTIFICATE_EXPIRY_MIN.toSeconds());
+      if (context.now.plusSeconds(notice).isAfter(end)) {
+        texts.add(
+            "The certificate of node %s is not renewed, and ends at %s. Run \"skein doctor\" there."
+                .formatted(name, end));
+      }
+    }
+    return texts.stream().map(text -> problem(node, CONDITION_DEGRADED, text)).toList();
+  }
+
+  private Problem problem(Node node, Condition condition, String text) {
+    return OverviewView.problem(
+        "node", NodeNames.of(node), condition, context.sentence(node, text));
+  }
+}

@@ -1,0 +1,239 @@
+package dev.skein.manager.dashboard;
+
+import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
+
+import dev.skein.manager.fact.Canary;
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.Updates;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.explain.RouteListing;
+import dev.skein.manager.query.explain.RouteProblems;
+import dev.skein.manager.query.explain.ServiceExplanation;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.Differences;
+import dev.skein.model.Mode;
+import dev.skein.model.Ports;
+import dev.skein.model.Routes;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.SharedVolumes;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Rollout;
+import dev.skein.proto.v1.RouteSummary;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceRow;
+import dev.skein.proto.v1.ServiceRows;
+import dev.skein.proto.v1.ServiceView;
+import dev.skein.proto.v1.SlotExplanation;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.ViewQuery;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// Services, with their rollouts and routes.
+record ServiceViews(ViewContext survey) {
+  private static final int ADDRESSES_MAX = 10;
+  private static final int REFUSALS_MAX = 50;
+  private static final int CHANGES_MAX = 200;
+  private static final int ROUTES_MAX = 200;
+
+  ServiceRows list(ViewQuery query) throws Rejection {
+    var node = query.getNode().isEmpty() ? "" : Lookup.node(survey.state, query.getNode()).getId();
+    var standings = survey.services(query).map(survey::standing);
+    var page =
+        ResultPage.of(
+            standings.filter(each -> node.isEmpty() || each.isOn(node)).map(this::entry), query);
+    return ServiceRows.newBuilder()
+        .addAllRows(page.rows())
+        .setTotal(page.total())
+        .setTally(page.tally())
+        .build();
+  }
+
+  private ResultPage.Entry<ServiceRow> entry(ServiceCondition standing) {
+    var service = standing.service;
+    return new ResultPage.Entry<>(
+        service.getSpec().getName(),
+        standing.condition,
+        service.getUpdatedAt(),
+        () -> survey.load(List.of(service)),
+        () -> words(service),
+        () -> row(standing));
+  }
+
+  /// A search must not find what the caller may not read.
+  private Stream<String> words(Service service) {
+    var words = Stream.<String>builder().add(image(service.getSpec().getTaskTemplate()));
+    var labels = service.getSpec().getLabelsMap();
+    labels.forEach(
+        (key, value) -> words.add(survey.sight.seesLabel(key) ? key + "=" + value : key));
+    return Stream.concat(words.build(), addresses(service));
+  }
+
+  private ServiceRow row(ServiceCondition standing) {
+    var service = standing.service;
+    var row =
+        ServiceRow.newBuilder()
+            .setId(service.getId())
+            .setName(service.getSpec().getName())
+            .setStack(ViewText.shortened(ViewContext.stack(service)))
+            .setImage(image(service.getSpec().getTaskTemplate()))
+            .setMode(
+                Mode.of(service.getSpec()).text().replace('-', ' ')
+                    + (service.getStopped() ? " (stopped)" : ""))
+            .setCondition(standing.condition)
+            .setRunningTasks(standing.running())
+            .setWantedTasks(standing.wanted)
+            .setSummary(standing.condition == CONDITION_HEALTHY ? "" : reason(standing))
+            .addAllAddresses(addresses(service).limit(ADDRESSES_MAX).toList())
+            .setUpdatedAt(service.getUpdatedAt());
+    survey.load(List.of(service)).ifPresent(row::setLoad);
+    var task = service.getSpec().getTaskTemplate();
+    if (Vms.isVm(task)) {
+      row.setMachine(VmText.size(Vms.filled(task.getVm(), Map.of())));
+    }
+    return row.build();
+  }
+
+  String image(TaskSpec task) {
+    var container = task.getContainerSpec();
+    var runtime = RuntimeKind.of(task);
+    if (runtime.hasImage()) {
+      return ViewText.shortened(ViewText.withoutDigest(container.getImage()));
+    }
+    var words =
+        container.getCommandCount() > 0 ? container.getCommandList() : container.getArgsList();
+    return words.isEmpty() || !survey.sight.seesValues()
+        ? runtime.id()
+        : ViewText.shortened(runtime.id() + ": " + words.getFirst());
+  }
+
+  private static Stream<String> addresses(Service service) {
+    return Stream.concat(
+        service.getSpec().getRoutesList().stream().map(Routes::address),
+        service.getEndpoint().getPortsList().stream()
+            .filter(port -> !Endpoints.isHostMode(port) && port.getPublishedPort() != 0)
+            .map(ServiceViews::port));
+  }
+
+  /// As in `service ls`: `*:8080->80/tcp`.
+  private static String port(PortConfig port) {
+    var address = port.getHostAddr();
+    var where = address.isEmpty() ? "*" : address.contains(":") ? "[" + address + "]" : address;
+    var target = Ports.text(Ports.protocol(port), port.getTargetPort());
+    return where + ":" + port.getPublishedPort() + "->" + target;
+  }
+
+  /// The sentence of the service's explanation that tells best why it is not healthy.
+  String reason(ServiceCondition standing) {
+    var service = standing.service;
+    var explained = ServiceExplanation.withoutRefusals(survey.state, service, survey.now);
+    var worst =
+        standing.tasks.stream()
+            .filter(rated -> Conditions.isBad(rated.condition()) && !Updates.isPaused(service))
+            .min(Comparator.comparingInt(rated -> Conditions.rank(rated.condition())))
+            .map(ServiceCondition.Rated::task);
+    var text = explained.getSentences(Math.min(1, explained.getSentencesCount() - 1));
+    if (worst.isPresent()) {
+      var restart = new TaskViews(survey).restart(standing, worst.get());
+      text =
+          restart.isEmpty()
+              ? explained.getSlotsList().stream()
+                  .filter(slot -> slot.getTaskId().equals(worst.get().getId()))
+                  .map(SlotExplanation::getSentence)
+                  .findAny()
+                  .orElse(explained.getSentences(0))
+              : new TaskViews(survey).name(service, worst.get()) + " " + restart + ".";
+    }
+    return survey.sentence(service, text);
+  }
+
+  ServiceView get(ViewQuery query, RecentEvents timeline) throws Rejection {
+    var service = Lookup.service(survey.sight, query.getRef());
+    var standing = survey.standing(service);
+    var spec = service.getSpec();
+    var view =
+        ServiceView.newBuilder()
+            .setService(row(standing))
+            .setExplanation(explanation(service))
+            .setCanRollBack(service.hasPreviousSpec())
+            .setCanPromote(
+                Updates.isRolling(service)
+                    && !Updates.isRollingBack(service)
+                    && Canary.isInForce(service))
+            .setHasImage(RuntimeKind.of(spec.getTaskTemplate()).hasImage())
+            .addAllFacts(SettingsText.of(survey.state, survey.sight.redacted(service)))
+            .addAllRoutes(routes(List.of(service)))
+            .addAllEvents(timeline.of(survey, "service.id", service.getId()));
+    if (Vms.isVm(spec.getTaskTemplate())) {
+      view.addAllHardware(
+          SettingsText.ofMachine(survey.sight.redacted(service).getSpec().getTaskTemplate()));
+    }
+    if (!Mode.of(spec).isPerNode() && !spec.hasAutoscale()) {
+      view.setReplicas(SharedVolumes.tasks(spec));
+    }
+    if (service.getUpdateStatus().getState() != UpdateState.UPDATE_STATE_UNSPECIFIED) {
+      view.setRollout(rollout(standing));
+    }
+    if (service.hasPreviousSpec()) {
+      view.addAllChanges(shown(Differences.between(survey.state, service.getPreviousSpec(), spec)));
+    }
+    return view.build();
+  }
+
+  List<FieldChange> shown(List<FieldChange> changes) {
+    return changes.stream().limit(CHANGES_MAX).map(survey.sight::redacted).toList();
+  }
+
+  /// Most waiting slots are refused for the same reasons, so only the first one lists them.
+  private ExplainServiceResponse explanation(Service service) {
+    var answer = ServiceExplanation.of(survey.state, service, survey.now).toBuilder();
+    answer.addAllSentences(RouteProblems.sentences(survey.state, service, survey.now));
+    var isListed = false;
+    for (var slot : answer.getSlotsBuilderList()) {
+      var refusals = slot.getRefusalsList().stream().limit(isListed ? 0 : REFUSALS_MAX).toList();
+      slot.clearRefusals()
+          .addAllRefusals(refusals)
+          .setSentence(ViewText.timeless(slot.getSentence()));
+      isListed |= !refusals.isEmpty();
+    }
+    return survey.sight.redacted(service, answer.build());
+  }
+
+  Rollout rollout(ServiceCondition standing) {
+    var service = standing.service;
+    var update = service.getUpdateStatus();
+    var state =
+        switch (update.getState()) {
+          case UPDATE_STATE_UPDATING -> "updating";
+          case UPDATE_STATE_CANARY -> "canary";
+          case UPDATE_STATE_PAUSED, UPDATE_STATE_ROLLBACK_PAUSED -> "paused";
+          case UPDATE_STATE_ROLLBACK_STARTED -> "rolling back";
+          case UPDATE_STATE_ROLLBACK_COMPLETED -> "rolled back";
+          case UPDATE_STATE_COMPLETED, UPDATE_STATE_UNSPECIFIED, UNRECOGNIZED -> "completed";
+        };
+    var isOver = !Updates.isRolling(service) && !Updates.isPaused(service);
+    return Rollout.newBuilder()
+        .setKind("service")
+        .setName(service.getSpec().getName())
+        .setState(state)
+        .setCondition(isOver ? CONDITION_HEALTHY : standing.condition)
+        .setDone(isOver ? standing.wanted : Math.min(standing.updated(), standing.wanted))
+        .setTotal(standing.wanted)
+        .setMessage(survey.sentence(service, update.getMessage()))
+        .setStartedAt(update.getStartedAt())
+        .build();
+  }
+
+  List<RouteSummary> routes(List<Service> services) {
+    return services.stream()
+        .flatMap(service -> RouteListing.of(survey.state, service, survey.now))
+        .limit(ROUTES_MAX)
+        .toList();
+  }
+}

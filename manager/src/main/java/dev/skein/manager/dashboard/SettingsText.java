@@ -1,0 +1,162 @@
+package dev.skein.manager.dashboard;
+
+import com.google.protobuf.Timestamp;
+import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.stack.Differences;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Quantity;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Fact;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/// The settings of a service or a node in words. The object is redacted already.
+final class SettingsText {
+  /// Of each fact; the rest are counted.
+  private static final int VALUES_MAX = 100;
+
+  /// A field's path: its setting, the key of an element, and the rest.
+  private static final Pattern PATH =
+      Pattern.compile(
+          "(?s)(?:(?:TaskTemplate|ContainerSpec|EndpointSpec)\\.)*(\\w+)(?:\\[(.*)])?\\.?(.*)");
+
+  /// Fields whose names the service's own fields have too.
+  private static final Pattern NAMESAKE =
+      Pattern.compile("^(?:TaskTemplate\\.)?(Container|Endpoint)Spec\\.(Labels|Mode)");
+
+  /// What a service's row shows, and what only Skein needs.
+  private static final Pattern LEFT_OUT =
+      Pattern.compile("^Name$|^Mode\\.|\\.Placement\\.Platforms|(ForceUpdate|SecretID|ConfigID)$");
+
+  private static final Pattern NEXT_WORD = Pattern.compile("(?<=[a-z])(?=[A-Z])|\\.");
+  private static final Pattern UNIT = Pattern.compile("Nano(?=CPUs)|Bytes");
+
+  private final List<Fact> facts = new ArrayList<>();
+
+  private SettingsText() {}
+
+  /// With all settings that differ from their defaults.
+  static List<Fact> of(ClusterState state, Service service) {
+    var sheet = new SettingsText();
+    sheet.add("ID", service.getId());
+    sheet.add("Created", service.getCreatedAt());
+    sheet.add("Last run", service.getJobStatus().getLastExecution());
+    sheet.add("Next run", ObjectView.service(service).getJobStatus().getNextExecution());
+    // The values of each setting, by the key of their element.
+    var settings = new TreeMap<String, Map<String, List<String>>>();
+    for (var field :
+        Differences.between(state, ServiceSpec.getDefaultInstance(), service.getSpec())) {
+      var path = PATH.matcher(NAMESAKE.matcher(field.getPath()).replaceFirst("$1$2"));
+      if (!path.matches() || !field.hasAfter() || LEFT_OUT.matcher(field.getPath()).find()) {
+        continue;
+      }
+      var key = Objects.requireNonNullElse(path.group(2), "");
+      var values =
+          settings
+              .computeIfAbsent(path.group(1), _ -> new TreeMap<>())
+              .computeIfAbsent(key, _ -> new ArrayList<>());
+      if (path.group(3).isEmpty()) {
+        values.add(field.getAfter());
+      } else if (!field.getAfter().equals(key)) {
+        values.add(words(path.group(3)) + " " + field.getAfter());
+      }
+    }
+    settings.forEach(
+        (name, elements) ->
+            sheet.add(
+                name.charAt(0) + words(name).substring(1),
+                elements.entrySet().stream().flatMap(SettingsText::lines)));
+    return sheet.facts;
+  }
+
+  /// `FailureAction` is `failure action`. A key in brackets is the user's text.
+  private static String words(String path) {
+    var parts = path.split("(?=\\[)", 2);
+    var words = NEXT_WORD.matcher(UNIT.matcher(parts[0]).replaceAll("")).replaceAll(" ");
+    return LetterCase.lower(words) + (parts.length == 2 ? parts[1] : "");
+  }
+
+  /// An element, such as a mount, has one line.
+  private static Stream<String> lines(Map.Entry<String, List<String>> element) {
+    var values = element.getValue();
+    return element.getKey().isEmpty()
+        ? values.stream()
+        : Stream.of(element.getKey() + (values.isEmpty() ? "" : ": ") + String.join(", ", values));
+  }
+
+  /// Also with the defaults, which a service's settings leave out.
+  static List<Fact> ofMachine(TaskSpec task) {
+    var hardware = Vms.filled(task.getVm(), Map.of());
+    var sheet = new SettingsText();
+    sheet.add("Size", VmText.size(hardware));
+    sheet.add("Firmware", LetterCase.upper(Vms.name(hardware.getFirmware())));
+    sheet.add("Machine type", hardware.getMachineType());
+    sheet.add("CPU model", hardware.getCpuModel());
+    sheet.add("Network card", Vms.name(hardware.getNetworkCard()));
+    sheet.add("Disk bus", Vms.name(hardware.getDiskBus()));
+    sheet.add("Disks", VmText.disks(task));
+    return sheet.facts;
+  }
+
+  static List<Fact> of(Node node) {
+    var description = node.getDescription();
+    var resources = description.getResources();
+    var platform = description.getPlatform();
+    var sheet = new SettingsText();
+    sheet.add("ID", node.getId());
+    sheet.add("Joined", node.getCreatedAt());
+    sheet.add("Draining since", node.getDrainStartedAt());
+    sheet.add("Address", node.getStatus().getAddr());
+    sheet.add("Manager's address", node.getManagerStatus().getAddr());
+    sheet.add(
+        "Platform",
+        description.hasPlatform() ? platform.getOs() + "/" + platform.getArchitecture() : "");
+    sheet.add("CPUs", Quantity.cpus(resources.getNanoCpus()));
+    sheet.add(
+        "Memory", String.format(Locale.ROOT, "%.1f GiB", resources.getMemoryBytes() / 0x1p30));
+    sheet.add("Virtual machines", VmText.of(description.getVm()));
+    sheet.add("Version", description.getEngine().getEngineVersion());
+    sheet.add("Certificate expires", node.getCertificateExpiresAt());
+    var labels = new TreeMap<>(description.getEngine().getLabelsMap()).entrySet();
+    sheet.add("Engine labels", labels.stream().map(each -> each.getKey() + ": " + each.getValue()));
+    sheet.add(
+        "Unavailable",
+        description.getCapabilitiesList().stream()
+            .filter(each -> !each.getAvailable())
+            .map(each -> each.getName() + ": " + each.getReason()));
+    return sheet.facts;
+  }
+
+  private void add(String name, Timestamp time) {
+    add(name, time.getSeconds() == 0 ? "" : Instant.ofEpochSecond(time.getSeconds()).toString());
+  }
+
+  private void add(String name, String value) {
+    add(name, Stream.of(value));
+  }
+
+  private void add(String name, Stream<String> values) {
+    var all = values.filter(value -> !value.isEmpty()).toList();
+    if (all.isEmpty()) {
+      return;
+    }
+    var fact = Fact.newBuilder().setName(name);
+    all.stream().limit(VALUES_MAX).map(ViewText::shortened).forEach(fact::addValues);
+    if (all.size() > VALUES_MAX) {
+      fact.addValues("and " + (all.size() - VALUES_MAX) + " more");
+    }
+    facts.add(fact.build());
+  }
+}

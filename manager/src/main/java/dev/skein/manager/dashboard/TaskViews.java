@@ -1,0 +1,138 @@
+package dev.skein.manager.dashboard;
+
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskRow;
+import dev.skein.proto.v1.TaskRows;
+import dev.skein.proto.v1.ViewQuery;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.stream.Stream;
+
+/// Tasks.
+record TaskViews(ViewContext survey) {
+  /// Within a slot, the newest first.
+  private static final Comparator<Task> BY_SLOT =
+      Comparator.comparingInt(Task::getSlot)
+          .thenComparing(Task::getCreatedAt, (a, b) -> Times.compare(b, a));
+
+  TaskRows list(ViewQuery query) throws Rejection {
+    var node = query.getNode().isEmpty() ? "" : Lookup.node(survey.state, query.getNode()).getId();
+    var waits = new WaitReasons(survey.state);
+    var entries = new ArrayList<ResultPage.Entry<TaskRow>>();
+    for (var service : survey.services(query).toList()) {
+      var tasks =
+          new ArrayList<>(
+              node.isEmpty()
+                  ? survey.state.tasksOfService(service.getId())
+                  : survey.state.tasksOfServiceOnNode(service.getId(), node));
+      tasks.removeIf(task -> !query.getAll() && !isPresent(service, task));
+      tasks.sort(BY_SLOT);
+      tasks.forEach(task -> entries.add(entry(survey.standing(service), waits.explained(task))));
+    }
+    var page = ResultPage.of(entries.stream(), query);
+    return TaskRows.newBuilder()
+        .addAllRows(page.rows())
+        .setTotal(page.total())
+        .setTally(page.tally())
+        .build();
+  }
+
+  /// Whether the task fills its slot, or is still stopping.
+  private boolean isPresent(Service service, Task task) {
+    return (TaskStates.wantsToRun(task) && Jobs.isPresent(service, task))
+        || Lineage.mayStillRun(task, survey.state);
+  }
+
+  private ResultPage.Entry<TaskRow> entry(ServiceCondition standing, Task task) {
+    return new ResultPage.Entry<>(
+        name(standing.service, task),
+        standing.conditionOf(task),
+        task.getStatus().getTimestamp(),
+        () -> survey.load(Stream.of(task)),
+        () -> Stream.of(task.getId(), survey.nodeName(task.getNodeId()), image(standing, task)),
+        () -> row(standing, task));
+  }
+
+  /// `web.3`, or `agent.HOSTNAME` in a global service.
+  String name(Service service, Task task) {
+    var place =
+        task.getSlot() == 0 ? survey.nodeName(task.getNodeId()) : Integer.toString(task.getSlot());
+    return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
+  }
+
+  private String image(ServiceCondition standing, Task task) {
+    return new ServiceViews(survey).image(standing.revisions().of(task).getTask());
+  }
+
+  private TaskRow row(ServiceCondition standing, Task task) {
+    var row =
+        TaskRow.newBuilder()
+            .setId(task.getId())
+            .setName(name(standing.service, task))
+            .setService(standing.service.getSpec().getName())
+            .setNode(survey.nodeName(task.getNodeId()))
+            .setNodeId(task.getNodeId())
+            .setState(task.getStatus().getState())
+            .setCondition(standing.conditionOf(task))
+            .setMessage(survey.sentence(task, message(standing, task)))
+            .setCurrent(standing.isCurrent(task))
+            .setImage(image(standing, task))
+            .setSince(task.getStatus().getTimestamp());
+    survey.load(Stream.of(task)).ifPresent(row::setLoad);
+    if (task.getStatus().hasVm()) {
+      row.setMachine(VmText.of(task.getStatus().getVm()));
+      for (var job : VolumeJobs.unfinished(survey.state)) {
+        if (job.getTaskId().equals(task.getId())) {
+          row.setMigrationId(job.getId());
+          if (row.getMessage().isEmpty()) {
+            row.setMessage("is migrating to " + survey.nodeName(job.getTargetNodeId()));
+          }
+        }
+      }
+    }
+    return row.build();
+  }
+
+  private String message(ServiceCondition standing, Task task) {
+    var status = task.getStatus();
+    if (TaskStates.isTerminal(status.getState())) {
+      return status.getErr();
+    }
+    if (survey.isLost(task)) {
+      return "its node is down";
+    }
+    if (!TaskStates.wantsToRun(task)) {
+      return "is stopping";
+    }
+    if (survey.now.isBefore(Times.instant(task.getFrozenUntil()))) {
+      return "is frozen for a backup";
+    }
+    return status.getErr().isEmpty() ? restart(standing, task) : status.getErr();
+  }
+
+  /// Follows the name of a task whose only trouble is the crash before it; otherwise empty. It is
+  /// the same while the task waits, starts and runs, so that a crash loop can be read.
+  String restart(ServiceCondition standing, Task task) {
+    var crashed = standing.crashBefore(task);
+    if (crashed == null
+        || !task.getStatus().getErr().isEmpty()
+        || survey.isLost(task)
+        || !Conditions.isBad(standing.conditionOf(task))) {
+      return "";
+    }
+    var error = Jobs.isComplete(crashed) ? "exit code 0" : crashed.getStatus().getErr();
+    return (task.getRestarts() == 1
+            ? "was restarted"
+            : "was restarted " + task.getRestarts() + " times")
+        + (error.isEmpty() ? "" : "; the task before it ended: " + error);
+  }
+}

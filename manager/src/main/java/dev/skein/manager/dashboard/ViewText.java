@@ -1,0 +1,56 @@
+package dev.skein.manager.dashboard;
+
+import java.util.Collection;
+import java.util.regex.Pattern;
+
+/// The texts of views.
+final class ViewText {
+  /// The most characters of a text or a value in an answer.
+  static final int CHARACTERS_MAX = 500;
+
+  private static final Pattern COUNTDOWN = Pattern.compile(", in \\d+ s(?=[,.])");
+
+  private ViewText() {}
+
+  static String shortened(String text) {
+    return text.codePointCount(0, text.length()) <= CHARACTERS_MAX
+        ? text
+        : text.substring(0, text.offsetByCodePoints(0, CHARACTERS_MAX - 1)) + "…";
+  }
+
+  /// A sentence without the seconds that are left, which would make each answer differ.
+  static String timeless(String sentence) {
+    return shortened(COUNTDOWN.matcher(sentence).replaceAll(""));
+  }
+
+  static String withoutDigest(String image) {
+    var digest = image.indexOf("@sha256:");
+    return digest < 0 ? image : image.substring(0, digest);
+  }
+
+  /// The first few, and how many more there are.
+  static String some(Collection<String> names, int most) {
+    var first = String.join(", ", names.stream().limit(most).toList());
+    return names.size() <= most ? first : first + " and " + (names.size() - most) + " more";
+  }
+
+  /// Orders names for people: in any case, and `web.2` before `web.10`.
+  static String sortKey(String name) {
+    var key = new StringBuilder();
+    var digits = 0;
+    for (var i = 0; i < name.length(); i++) {
+      var letter = name.charAt(i);
+      digits = letter >= '0' && letter <= '9' ? digits + 1 : 0;
+      key.append(digits == 1 ? "0 " : "").append(Character.toLowerCase(letter));
+      if (digits > 0) {
+        // A number's length comes before its digits.
+        key.setCharAt(key.length() - digits - 1, (char) digits);
+      }
+    }
+    return key.append('\0').append(name).toString();
+  }
+
+  static int compare(String a, String b) {
+    return sortKey(a).compareTo(sortKey(b));
+  }
+}

@@ -1,0 +1,36 @@
+package dev.skein.manager.dashboard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.plan.volume.MachineWorld;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+
+class DrainDryRunTest {
+  @Test
+  void thePreviewSaysWhichMachinesMigrate() {
+    var lab = new MachineWorld();
+    var tied = MachineWorld.machine("tied");
+    tied.getTaskTemplateBuilder().getVmBuilder().addArguments("-no-hpet");
+    lab.start(tied);
+    lab.start(MachineWorld.machine("erp", "disk"));
+    lab.join("a", _ -> {});
+    var state = lab.world.state();
+    var context = new ViewContext(ReadScope.all(state), Map.of(), List.of(), lab.world.now());
+
+    var preview = new DrainDryRun(context, Objects.requireNonNull(state.node("z")), true).preview();
+
+    assertThat(preview.getStepsList())
+        .extracting(step -> step.getTask() + ">" + step.getTo() + ": " + step.getRemark())
+        .containsExactlyInAnyOrder(
+            "erp.1>a: migrates live",
+            "tied.1>a: the service is unavailable until it has started there");
+    assertThat(preview.getWarningsList())
+        .singleElement()
+        .asString()
+        .startsWith("tied.1 can't migrate");
+  }
+}

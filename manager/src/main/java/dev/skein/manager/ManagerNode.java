@@ -12,11 +12,9 @@ import dev.skein.manager.control.ImageRecordsService;
 import dev.skein.manager.dashboard.ViewsService;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.duty.ManagerConfig;
-import dev.skein.manager.duty.acme.AcmeDuty;
 import dev.skein.manager.duty.autoscale.Autoscaler;
 import dev.skein.manager.duty.backup.BackupScheduler;
 import dev.skein.manager.duty.backup.RepositoryWriter;
-import dev.skein.manager.duty.certificate.CertificateKeeper;
 import dev.skein.manager.duty.upgrade.UpgradeService;
 import dev.skein.manager.member.AuditTrailService;
 import dev.skein.manager.member.CertificateAuthorityService;
@@ -32,9 +30,11 @@ import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.support.CheckupService;
 import dev.skein.manager.query.support.ReportBroker;
+import dev.skein.manager.route.acme.AcmeReconciler;
+import dev.skein.manager.route.certificate.CertificateReconciler;
 import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.rpc.LeaderChannel;
-import dev.skein.manager.rpc.LeaderRoute;
+import dev.skein.manager.rpc.LeaderLocator;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.rpc.RpcAcceptor;
 import dev.skein.manager.rpc.auth.CallAudit;
@@ -149,7 +149,7 @@ public final class ManagerNode implements AutoCloseable {
     this.channels = new ManagerChannels(config.client());
     this.leader =
         new LeaderChannel(
-            new LeaderRoute(this::leaderNow), this::refusal, calls, config.nanoTime());
+            new LeaderLocator(this::leaderNow), this::refusal, calls, config.nanoTime());
     var ids = new IdSource(config.random());
     var roster = new ManagerRoster(store, raft, config.clock(), calls);
     var logs = new LogBroker(ids, config.clock());
@@ -185,8 +185,8 @@ public final class ManagerNode implements AutoCloseable {
             usage.recording(stats),
             new RoleFollower(store, roster),
             new TokenSweeper(store, config.clock()),
-            new CertificateKeeper(store, config.clock(), config.random()),
-            new AcmeDuty(
+            new CertificateReconciler(store, config.clock(), config.random()),
+            new AcmeReconciler(
                 store, dispatcher::awaitRouting, new Proxies(System.getenv()), config.clock()),
             new BackupScheduler(store, config.nodeId(), backups, config.clock(), config.random()),
             new RepositoryChecker(store, questions, config.nodeId(), config.clock()),

@@ -20,8 +20,6 @@ import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.agent.ImageQuestions;
 import dev.skein.worker.agent.mesh.MeshDriver;
-import dev.skein.worker.agent.routing.NodeRouting;
-import dev.skein.worker.agent.routing.SealedStore;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -31,11 +29,13 @@ import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.registry.Registries;
+import dev.skein.worker.route.EncryptedRecord;
+import dev.skein.worker.route.NodeRouting;
+import dev.skein.worker.route.RouteMetrics;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.runtime.container.PackedImages;
 import dev.skein.worker.runtime.vm.migrate.QemuMigrator;
-import dev.skein.worker.stats.RouteMetrics;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
 import dev.skein.worker.transfer.TransferConfig;
@@ -106,7 +106,7 @@ public final class WorkerNode implements AutoCloseable {
   public WorkerNode(
       WorkerConfig config,
       TransferConfig transfer,
-      SealedStore routingStore,
+      EncryptedRecord routingStore,
       ManagerConnector connector,
       AgentListener listener)
       throws IOException {

@@ -2,9 +2,9 @@ package dev.skein.ingress.http;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.ingress.route.Decision;
-import dev.skein.ingress.route.Pages;
-import dev.skein.ingress.route.Visit;
+import dev.skein.ingress.route.ErrorPages;
+import dev.skein.ingress.route.RequestDecision;
+import dev.skein.ingress.route.RoutedRequest;
 import dev.skein.proto.v1.Route;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
@@ -42,16 +42,16 @@ final class Exchange {
   /// `CONNECT` stands for TLS that is passed through; no client may send that method.
   final HttpRequest request;
 
-  final ClientSide client;
-  private final Connection connection;
+  final Downstream client;
+  private final ClientConnection connection;
   private final HttpLoop loop;
   private final long arrivedNanos;
   private State state = State.CONNECTING;
-  private @Nullable Visit<Target> visit;
-  private @Nullable Dispatch dispatch;
+  private @Nullable RoutedRequest<BackendService> visit;
+  private @Nullable ReplicaDialer dispatch;
 
   /// Null until it is connected.
-  private @Nullable Link link;
+  private @Nullable Upstream link;
 
   private boolean repeatable;
   private boolean reusable;
@@ -62,7 +62,7 @@ final class Exchange {
   private long bytesOut;
   private int status;
 
-  Exchange(Connection connection, ClientSide client, HttpRequest request) {
+  Exchange(ClientConnection connection, Downstream client, HttpRequest request) {
     this.connection = connection;
     this.loop = connection.loop;
     this.client = client;
@@ -83,18 +83,18 @@ final class Exchange {
     }
   }
 
-  private void decided(Decision<Target> decision) {
+  private void decided(RequestDecision<BackendService> decision) {
     switch (decision) {
-      case Decision.Later<Target> later -> {
+      case RequestDecision.Later<BackendService> later -> {
         var _ = later.decision().thenAcceptAsync(this::decided, connection.socket::soon);
       }
-      case Decision.Forward<Target> forward -> {
+      case RequestDecision.Forward<BackendService> forward -> {
         visit = forward.visit();
         if (state != State.ENDED) {
           sendTo(forward.visit().target());
         }
       }
-      case Decision.Answer<Target> answer -> {
+      case RequestDecision.Answer<BackendService> answer -> {
         visit = answer.visit();
         int code = answer.status().code();
         if (visit != null && code >= 400) {
@@ -107,7 +107,7 @@ final class Exchange {
     }
   }
 
-  void sendTo(Target target) {
+  void sendTo(BackendService target) {
     if (isTunnel()) {
       target.connections.increment();
       target.open.incrementAndGet();
@@ -115,7 +115,8 @@ final class Exchange {
       target.requests.increment();
       target.active.increment();
     }
-    dispatch = new Dispatch(this, connection, target, visit == null ? null : visit.preferredTask());
+    dispatch =
+        new ReplicaDialer(this, connection, target, visit == null ? null : visit.preferredTask());
     dispatch.connect();
   }
 
@@ -125,7 +126,8 @@ final class Exchange {
 
   boolean needsHttp2(Route route) {
     // A port has no say, so it changes the protocol of no HTTP/1.1 client.
-    boolean grpc = (visit != null || !(client instanceof Http1Client)) && Pages.isGrpc(request);
+    boolean grpc =
+        (visit != null || !(client instanceof Http1Client)) && ErrorPages.isGrpc(request);
     return (grpc || route.getH2C()) && !isTunnel() && !HttpRules.isUpgrade(request);
   }
 
@@ -134,7 +136,7 @@ final class Exchange {
     return requestRead;
   }
 
-  void connected(Link to) {
+  void connected(Upstream to) {
     link = to;
     movedNanos = loop.now();
     requireNonNull(dispatch).connected();
@@ -188,7 +190,7 @@ final class Exchange {
   private void endOfClient() {
     if (!requestRead && state != State.UPGRADED) {
       fail(HttpResponseStatus.BAD_REQUEST);
-    } else if (!(link instanceof Http1Link direct)) {
+    } else if (!(link instanceof Http1Upstream direct)) {
       client.abort(false);
     } else if (!clientEnded) {
       clientEnded = true;
@@ -197,7 +199,7 @@ final class Exchange {
   }
 
   private void closeIfBothEnded() {
-    if (link instanceof Http1Link direct
+    if (link instanceof Http1Upstream direct
         && direct.socket.isOutputShutdown()
         && connection.socket.isOutputShutdown()) {
       connection.socket.closeNow();
@@ -252,7 +254,7 @@ final class Exchange {
     if (state == State.INTERIM) {
       state = State.WAITING;
     } else if (state == State.SWITCHING
-        && link instanceof Http1Link from
+        && link instanceof Http1Upstream from
         && client instanceof Http1Client to) {
       state = State.UPGRADED;
       // Decoders last, because one that is removed passes on the bytes that it still has.
@@ -320,7 +322,7 @@ final class Exchange {
       if (silent > dispatch.settings().responseNanos()) {
         fail(HttpResponseStatus.GATEWAY_TIMEOUT);
       }
-    } else if (state == State.WAITING && !Pages.isGrpc(request)) {
+    } else if (state == State.WAITING && !ErrorPages.isGrpc(request)) {
       if (silent > loop.patienceNanos()) {
         fail(HttpResponseStatus.REQUEST_TIMEOUT);
       }

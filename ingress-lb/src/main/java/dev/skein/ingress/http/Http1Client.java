@@ -30,18 +30,18 @@ import org.jspecify.annotations.Nullable;
 
 /// A client that speaks HTTP/1.1, one request after another, or whose bytes are passed through.
 final class Http1Client extends ChannelInboundHandlerAdapter
-    implements Connection.Protocol, ClientSide {
+    implements ClientConnection.Protocol, Downstream {
   /// Decoded parts take many times the memory of their bytes.
   private static final int WAITING_PARTS_MAX = 64;
 
-  private final Connection connection;
+  private final ClientConnection connection;
   private final PipelineSocket socket;
   private final ArrayDeque<Object> input = new ArrayDeque<>(4);
   private @Nullable Decoder decoder;
   private @Nullable Exchange exchange;
   private boolean keepAlive;
 
-  Http1Client(Connection connection) {
+  Http1Client(ClientConnection connection) {
     this.connection = connection;
     this.socket = connection.socket;
   }
@@ -58,7 +58,7 @@ final class Http1Client extends ChannelInboundHandlerAdapter
     connection.speak(this, greeting, decoder, encoder, this);
   }
 
-  void tunnel(ChannelHandler greeting, Target target) {
+  void tunnel(ChannelHandler greeting, BackendService target) {
     var request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.CONNECT, "");
     var tunnel = new Exchange(connection, this, request);
     exchange = tunnel;
@@ -305,7 +305,7 @@ final class Http1Client extends ChannelInboundHandlerAdapter
     boolean isSlow(long nowNanos) {
       return partial
           && Math.min(nowNanos - partialSinceNanos, connection.idleNanos(nowNanos))
-              > Connection.HEAD_NANOS;
+              > ClientConnection.HEAD_NANOS;
     }
   }
 }

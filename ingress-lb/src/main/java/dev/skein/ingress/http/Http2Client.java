@@ -24,7 +24,8 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /// A client that speaks HTTP/2.
-final class Http2Client extends Http2Peer<Http2Client.Request> implements Connection.Protocol {
+final class Http2Client extends Http2Endpoint<Http2Client.Request>
+    implements ClientConnection.Protocol {
   private static final int WINDOW_BYTES = 1024 * 1024;
 
   /// Frames that serve no request, in a row and between two sweeps.
@@ -33,14 +34,14 @@ final class Http2Client extends Http2Peer<Http2Client.Request> implements Connec
   /// How long a client has to confirm the first GOAWAY.
   private static final long GOAWAY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  private final Connection connection;
+  private final ClientConnection connection;
   private final Set<Request> requests = new HashSet<>();
   private int idleFrames;
   private long creditNanos;
   private long goAwayNanos;
   private boolean lastStreamNamed;
 
-  Http2Client(Connection connection) {
+  Http2Client(ClientConnection connection) {
     super(connection.loop, connection.socket, true, WINDOW_BYTES);
     this.connection = connection;
     creditNanos = loop.now();
@@ -173,7 +174,7 @@ final class Http2Client extends Http2Peer<Http2Client.Request> implements Connec
     creditNanos = loop.now();
   }
 
-  final class Request extends Http2Peer<Request>.Stream implements ClientSide {
+  final class Request extends Http2Endpoint<Request>.Stream implements Downstream {
     private final ArrayDeque<Object> input = new ArrayDeque<>(2);
     private final int units;
     private long sentNanos;

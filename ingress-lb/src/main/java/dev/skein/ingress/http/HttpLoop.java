@@ -31,17 +31,17 @@ final class HttpLoop extends SocketLoop {
   /// A request takes about ten short-lived buffers, and the arena takes two locks for each.
   private static final int CACHED_BUFFERS = 256;
 
-  final Table table;
+  final ProxyTable table;
   final Quota quota;
-  final Links links = new Links();
-  final Set<Connection> connections = new HashSet<>();
+  final UpstreamPool links = new UpstreamPool();
+  final Set<ClientConnection> connections = new HashSet<>();
   private final ArrayDeque<PipelineSocket> unflushed = new ArrayDeque<>();
   private final Runnable flushAll = this::flushAll;
   private final long bufferBytesMax;
   private boolean shortage;
   private long warnedNanos;
 
-  HttpLoop(IoEventLoop io, LongSupplier nanoTime, Table table, Quota quota) {
+  HttpLoop(IoEventLoop io, LongSupplier nanoTime, ProxyTable table, Quota quota) {
     super(io, nanoTime, CACHED_BUFFERS);
     this.table = table;
     this.quota = quota;
@@ -83,7 +83,7 @@ final class HttpLoop extends SocketLoop {
     allocator.trimCurrentThreadCache();
     shortage = quota.isShort() || allocator.pinnedDirectMemory() > bufferBytesMax;
     links.closeIdle(now);
-    for (var each : connections.toArray(Connection[]::new)) {
+    for (var each : connections.toArray(ClientConnection[]::new)) {
       try {
         each.check(now);
       } catch (RuntimeException bug) {

@@ -34,13 +34,13 @@ public final class HttpProxy implements AutoCloseable {
     void accessLog(String line);
   }
 
-  private final Table table;
+  private final ProxyTable table;
   private final Quota quota;
   private final MultiThreadIoEventLoopGroup group;
   private final List<HttpLoop> loops = new ArrayList<>();
 
   /// Confined to the first loop.
-  private final List<Door> doors = new ArrayList<>();
+  private final List<HttpListener> doors = new ArrayList<>();
 
   /// Starts the event loops.
   ///
@@ -48,7 +48,7 @@ public final class HttpProxy implements AutoCloseable {
   /// @param nanoTime a monotonic clock in nanoseconds
   public HttpProxy(
       MeshConfig config, InstantSource clock, LongSupplier nanoTime, Listener listener) {
-    table = new Table(config, clock, listener);
+    table = new ProxyTable(config, clock, listener);
     quota = new Quota(config.descriptorsMax());
     group =
         new MultiThreadIoEventLoopGroup(
@@ -69,7 +69,7 @@ public final class HttpProxy implements AutoCloseable {
 
   /// Takes over a listening socket. Its port and the table say what it serves.
   public void listen(int descriptor) throws IOException {
-    var door = new Door(StreamServer.adopt(descriptor), loops);
+    var door = new HttpListener(StreamServer.adopt(descriptor), loops);
     onFirstLoop(
         () -> {
           doors.add(door);
@@ -110,11 +110,11 @@ public final class HttpProxy implements AutoCloseable {
     return loops.stream().mapToLong(HttpLoop::buffersInUse).sum();
   }
 
-  private void closeDoors(Predicate<Door> which) {
+  private void closeDoors(Predicate<HttpListener> which) {
     onFirstLoop(
         () -> {
-          doors.stream().filter(which).forEach(Door::close);
-          doors.removeIf(Door::isClosed);
+          doors.stream().filter(which).forEach(HttpListener::close);
+          doors.removeIf(HttpListener::isClosed);
         });
   }
 

@@ -33,7 +33,7 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
   private final ChannelConfig config = new DefaultChannelConfig(this);
   private final HttpLoop loop;
   private final StreamSocket socket;
-  private final @Nullable Target counted;
+  private final @Nullable BackendService counted;
   private @Nullable ByteBuf prefix;
   private @Nullable Future<?> connectTimer;
   private @Nullable IOException writeFailure;
@@ -55,7 +55,7 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
   private boolean outputEnded;
 
   /// @param counted the port that counts this socket's bytes
-  PipelineSocket(HttpLoop loop, StreamSocket socket, @Nullable Target counted) {
+  PipelineSocket(HttpLoop loop, StreamSocket socket, @Nullable BackendService counted) {
     super(null);
     this.loop = loop;
     this.socket = socket;

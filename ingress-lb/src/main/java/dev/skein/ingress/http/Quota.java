@@ -62,7 +62,7 @@ final class Quota {
   }
 
   /// Admits a connection to a port with `app=http`; null if it is at one of its limits.
-  @Nullable Share admit(Target port, long nowNanos) {
+  @Nullable Share admit(BackendService port, long nowNanos) {
     var share = new Share(port, Integer.MAX_VALUE, port.open);
     if (port.allowsConnection(nowNanos) && share.tryOpen()) {
       port.connections.increment();

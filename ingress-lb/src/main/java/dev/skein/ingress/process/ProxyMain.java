@@ -49,7 +49,7 @@ public final class ProxyMain {
   private static final int OWN_DESCRIPTORS = 256;
 
   private final HttpProxy proxy;
-  private final Reports reports;
+  private final ProxyReports reports;
   private final String build;
 
   /// Copies for the next daemon.
@@ -60,7 +60,7 @@ public final class ProxyMain {
 
   private volatile @Nullable CompletableFuture<Void> retired;
 
-  private ProxyMain(HttpProxy proxy, Reports reports, String build) {
+  private ProxyMain(HttpProxy proxy, ProxyReports reports, String build) {
     this.proxy = proxy;
     this.reports = reports;
     this.build = build;
@@ -70,7 +70,7 @@ public final class ProxyMain {
   public static void main(String[] words) throws IOException, GeneralSecurityException {
     var directory = new ProxyDirectory(Path.of(words[0]), Path.of(words[1]));
     var logs = ProxyDirectory.pathOf(ProxyDirectory.pin(directory.logs()));
-    var reports = new Reports(new AccessLog(logs.resolve("access.log"), ACCESS_LOG_BYTES));
+    var reports = new ProxyReports(new AccessLog(logs.resolve("access.log"), ACCESS_LOG_BYTES));
     LogManager.getLogManager().reset();
     LogManager.getLogManager().getLogger("").addHandler(reports);
     int server =
@@ -109,7 +109,7 @@ public final class ProxyMain {
   private static void crash(Thread thread, Throwable cause) {
     try {
       new FileOutputStream(FileDescriptor.err)
-          .write(Reports.describe(cause).getBytes(StandardCharsets.UTF_8));
+          .write(ProxyReports.describe(cause).getBytes(StandardCharsets.UTF_8));
     } catch (IOException e) {
       log.error("{} has failed", thread.getName(), cause);
     } finally {

@@ -8,8 +8,8 @@ import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.TaskLoads;
-import dev.skein.ingress.process.HttpProxies;
 import dev.skein.ingress.process.ProxyCommand;
+import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.ProxyStats;
@@ -48,7 +48,7 @@ public final class ProxyMesh implements IngressMesh {
   private final MeshConfig config;
   private final LongSupplier nanoTime;
   private final DescriptorBudget descriptors;
-  private final HttpProxies proxies;
+  private final ProxySupervisor proxies;
 
   // All guarded by this.
   private final Map<PortKey, PortListener> listeners = new HashMap<>();
@@ -76,7 +76,7 @@ public final class ProxyMesh implements IngressMesh {
   /// @param nanoTime a monotonic clock in nanoseconds, read from event loops
   public ProxyMesh(MeshConfig config, LongSupplier nanoTime, @Nullable ProxyCommand http) {
     proxies =
-        new HttpProxies(http, task -> drained.accept(task), service -> waiting.accept(service));
+        new ProxySupervisor(http, task -> drained.accept(task), service -> waiting.accept(service));
     this.config = config;
     this.nanoTime = nanoTime;
     this.descriptors = new DescriptorBudget(config.descriptorsMax());

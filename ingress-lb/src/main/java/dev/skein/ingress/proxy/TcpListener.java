@@ -5,7 +5,7 @@ import static java.util.stream.Collectors.joining;
 import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
-import dev.skein.ingress.process.HttpProxies;
+import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
 import dev.skein.ingress.socket.Origin;
@@ -45,7 +45,7 @@ final class TcpListener extends PortListener {
   /// Clients that wait for a replica. Evictions don't reach them, so closing the port ends them.
   private final Set<Hold> held = ConcurrentHashMap.newKeySet();
 
-  private final HttpProxies proxies;
+  private final ProxySupervisor proxies;
   private final List<StreamServer> servers = new ArrayList<>();
   private final Set<StreamServer> lent = new HashSet<>();
   private int turn;
@@ -58,7 +58,7 @@ final class TcpListener extends PortListener {
       MeshLoop acceptor,
       List<MeshLoop> loops,
       DescriptorBudget descriptors,
-      HttpProxies proxies,
+      ProxySupervisor proxies,
       Consumer<String> onWaiting) {
     super(port, config, acceptor, descriptors);
     this.loops = loops;

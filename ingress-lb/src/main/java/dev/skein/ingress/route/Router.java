@@ -39,10 +39,10 @@ public final class Router<T> implements AutoCloseable {
   private static final Pattern ABSOLUTE =
       Pattern.compile("(?i)https?://([\\w.:\\[\\]-]++)(?:/|(?=\\?|$))(.*)");
 
-  private final Sites<T> sites = new Sites<>();
-  private final Certificates certificates = new Certificates();
-  private final Passwords passwords = new Passwords();
-  private final ClientRates rates = new ClientRates();
+  private final VirtualHosts<T> sites = new VirtualHosts<>();
+  private final CertificateTable certificates = new CertificateTable();
+  private final BasicAuth passwords = new BasicAuth();
+  private final ClientRateLimiter rates = new ClientRateLimiter();
   private volatile RoutingConfig config = RoutingConfig.getDefaultInstance();
   private volatile Subnets proxies = new Subnets(List.of());
 
@@ -71,9 +71,9 @@ public final class Router<T> implements AutoCloseable {
 
   /// Null if the connection must be closed. A client that names no host of ours sees no
   /// certificate.
-  public @Nullable Hello<T> hello(
-      @Nullable String serverName, Client client, ByteBufAllocator allocator, long nanos) {
-    var name = serverName == null ? null : Authority.parse(serverName);
+  public @Nullable TlsDecision<T> hello(
+      @Nullable String serverName, ClientState client, ByteBufAllocator allocator, long nanos) {
+    var name = serverName == null ? null : HostHeader.parse(serverName);
     var site = name == null ? null : sites.find(name.host());
     if (name == null || site == null) {
       return null;
@@ -81,7 +81,7 @@ public final class Router<T> implements AutoCloseable {
     var rule = site.sample();
     if (rule.tls == RouteTls.ROUTE_TLS_PASSTHROUGH) {
       return rule.allows(client.peer) && isWithinRate(rule, client.peer, nanos)
-          ? new Hello.PassThrough<>(rule.target)
+          ? new TlsDecision.PassThrough<>(rule.target)
           : null;
     }
     var handler =
@@ -90,11 +90,11 @@ public final class Router<T> implements AutoCloseable {
             : certificates.newHandler(rule.certificateName, allocator);
     client.serverName = name.host();
     client.certificateName = rule.certificateName;
-    return handler == null ? null : new Hello.Terminate<>(handler);
+    return handler == null ? null : new TlsDecision.Terminate<>(handler);
   }
 
   /// Decides about a request that has a valid framing and no hop-by-hop headers.
-  public Decision<T> decide(HttpRequest request, Client client, long nanos) {
+  public RequestDecision<T> decide(HttpRequest request, ClientState client, long nanos) {
     var authority =
         toOriginForm(request)
             ? client.authority(request.headers().get(HttpHeaderNames.HOST))
@@ -107,27 +107,29 @@ public final class Router<T> implements AutoCloseable {
       var proof =
           certificates.keyAuthorization(authority.host(), path.substring(CHALLENGES.length()));
       if (proof != null) {
-        return new Decision.Answer<>(OK, Pages.text(OK, proof, request), null);
+        return new RequestDecision.Answer<>(OK, ErrorPages.text(OK, proof, request), null);
       }
     }
     var site = sites.find(authority.host());
     if (site != null && isMisdirected(site.sample(), authority, client)) {
       return refuse(MISDIRECTED_REQUEST, request);
     }
-    Rule<T> rule;
+    CompiledRoute<T> rule;
     try {
       rule = site == null ? null : site.match(path);
-    } catch (Site.AmbiguousPath e) {
+    } catch (VirtualHost.AmbiguousPath e) {
       return refuse(BAD_REQUEST, request);
     }
     if (rule == null) {
       return refuse(NOT_FOUND, request);
     }
-    var from = Forwarding.of(request.headers(), client, proxies);
-    return check(new Visit<>(rule, request, from, authority, path, nanos), request, client, nanos);
+    var from = ForwardedHeaders.of(request.headers(), client, proxies);
+    return check(
+        new RoutedRequest<>(rule, request, from, authority, path, nanos), request, client, nanos);
   }
 
-  private Decision<T> check(Visit<T> visit, HttpRequest request, Client client, long nanos) {
+  private RequestDecision<T> check(
+      RoutedRequest<T> visit, HttpRequest request, ClientState client, long nanos) {
     var rule = visit.rule;
     var address = visit.from.address();
     boolean passesThrough = rule.tls == RouteTls.ROUTE_TLS_PASSTHROUGH;
@@ -151,27 +153,28 @@ public final class Router<T> implements AutoCloseable {
     }
     var verdict =
         passwords.check(file, request.headers().get(HttpHeaderNames.AUTHORIZATION), address, nanos);
-    Function<HttpResponseStatus, Decision<T>> then =
+    Function<HttpResponseStatus, RequestDecision<T>> then =
         status -> status.equals(OK) ? visit.forward(client) : visit.answer(status);
     return verdict.isDone()
         ? then.apply(verdict.join())
-        : new Decision.Later<>(verdict.thenApplyAsync(then, client.loop));
+        : new RequestDecision.Later<>(verdict.thenApplyAsync(then, client.loop));
   }
 
-  private boolean isWithinRate(Rule<T> rule, InetAddress client, long nanos) {
+  private boolean isWithinRate(CompiledRoute<T> rule, InetAddress client, long nanos) {
     long rate = Integer.toUnsignedLong(rule.route.getMaxRate());
     return rate == 0 || rates.take(rule.address, client, 1, rate, rate, nanos);
   }
 
   /// A TLS connection serves the host of its hello, and the others with the same certificate.
-  private static boolean isMisdirected(Rule<?> rule, Authority authority, Client client) {
+  private static boolean isMisdirected(
+      CompiledRoute<?> rule, HostHeader authority, ClientState client) {
     return client.serverName != null
         && (rule.certificateName == null
             || !(authority.host().equals(client.serverName)
                 || rule.certificateName.equals(client.certificateName)));
   }
 
-  private Decision<T> redirect(Visit<T> visit, HttpRequest request) {
+  private RequestDecision<T> redirect(RoutedRequest<T> visit, HttpRequest request) {
     int port = Routes.httpsPort(config);
     boolean usualPort =
         port == Routes.HTTPS_PORT
@@ -210,8 +213,8 @@ public final class Router<T> implements AutoCloseable {
     return target.equals("*") ? "" : target.substring(0, query < 0 ? target.length() : query);
   }
 
-  private Decision<T> refuse(HttpResponseStatus status, HttpRequest request) {
-    return new Decision.Answer<>(status, Pages.error(status, request), null);
+  private RequestDecision<T> refuse(HttpResponseStatus status, HttpRequest request) {
+    return new RequestDecision.Answer<>(status, ErrorPages.error(status, request), null);
   }
 
   @Override

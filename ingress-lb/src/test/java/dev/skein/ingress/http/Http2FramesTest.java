@@ -132,12 +132,12 @@ class Http2FramesTest {
   @Test
   void streamsBeyondTheLimitAreRefused() throws Exception {
     front.serve(route());
-    for (int i = 0; i <= Http2Peer.STREAMS_MAX; i++) {
+    for (int i = 0; i <= Http2Endpoint.STREAMS_MAX; i++) {
       request(2 * i + 1, END_STREAM);
     }
 
     var reset = next(RESET);
-    assertThat(reset.stream).isEqualTo(2 * Http2Peer.STREAMS_MAX + 1);
+    assertThat(reset.stream).isEqualTo(2 * Http2Endpoint.STREAMS_MAX + 1);
     assertThat((long) reset.payload.getInt()).isEqualTo(Http2Error.REFUSED_STREAM.code());
   }
 

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.AfterEach;
 /// A router whose targets are the services' ids, and a clock that stands still.
 abstract class RouterFixture {
   final Router<String> router = new Router<>();
-  Client client = client("192.0.2.1");
+  ClientState client = client("192.0.2.1");
   long nanos = -5;
 
   @AfterEach
@@ -26,8 +26,8 @@ abstract class RouterFixture {
     router.close();
   }
 
-  static Client client(String address) {
-    return new Client(InetAddress.ofLiteral(address), Runnable::run);
+  static ClientState client(String address) {
+    return new ClientState(InetAddress.ofLiteral(address), Runnable::run);
   }
 
   static Route.Builder route(String host, String path) {
@@ -59,24 +59,26 @@ abstract class RouterFixture {
     return request;
   }
 
-  Decision<String> decide(HttpRequest request) {
+  RequestDecision<String> decide(HttpRequest request) {
     var decision = router.decide(request, client, nanos);
-    return decision instanceof Decision.Later<String> later ? later.decision().join() : decision;
+    return decision instanceof RequestDecision.Later<String> later
+        ? later.decision().join()
+        : decision;
   }
 
-  Visit<String> visit(HttpRequest request) {
-    return ((Decision.Forward<String>) decide(request)).visit();
+  RoutedRequest<String> visit(HttpRequest request) {
+    return ((RequestDecision.Forward<String>) decide(request)).visit();
   }
 
   FullHttpResponse answer(HttpRequest request) {
-    return ((Decision.Answer<String>) decide(request)).response();
+    return ((RequestDecision.Answer<String>) decide(request)).response();
   }
 
   /// The service that gets the request, or the status of the proxy's own answer.
   String outcome(String host, String target, String... headers) {
     var decision = decide(get(host, target, headers));
-    return decision instanceof Decision.Answer<String> answer
+    return decision instanceof RequestDecision.Answer<String> answer
         ? String.valueOf(answer.status().code())
-        : ((Decision.Forward<String>) decision).visit().target();
+        : ((RequestDecision.Forward<String>) decision).visit().target();
   }
 }

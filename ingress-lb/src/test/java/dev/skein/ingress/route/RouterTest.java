@@ -191,8 +191,8 @@ class RouterTest extends RouterFixture {
 
   @Test
   void theOldestBucketIsForgotten() {
-    var rates = new ClientRates();
-    for (int i = 0; i <= ClientRates.BUCKETS_MAX; i++) {
+    var rates = new ClientRateLimiter();
+    for (int i = 0; i <= ClientRateLimiter.BUCKETS_MAX; i++) {
       rates.take("scope" + i, client.peer, 1, 1, 1, 0);
     }
     assertThat(rates.take("scope1", client.peer, 1, 1, 1, 0)).isFalse();

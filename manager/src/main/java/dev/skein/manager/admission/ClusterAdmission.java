@@ -12,6 +12,7 @@ import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
+import dev.skein.manager.route.admission.RoutingRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;

@@ -10,6 +10,7 @@ import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
+import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Change;
@@ -141,7 +142,7 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
         ChangeSets.update(kind, config.toBuilder().clearSpec().setSuperseded(true).build()));
     changes.add(creation(state, spec, update.id()));
     if (kind.equals(Kinds.SECRET)) {
-      RouteSecrets.checkVersion(state, spec, update.now());
+      RouteSecretRules.checkVersion(state, spec, update.now());
       RepositoryAdmission.checkVersion(state, spec);
     }
     var versions = versions(state, config);
@@ -177,7 +178,7 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
         spec ->
             uses(spec, versions)
                 || (kind.equals(Kinds.SECRET)
-                    && RouteSecrets.uses(spec, config.getSpec().getName()));
+                    && RouteSecretRules.uses(spec, config.getSpec().getName()));
     var users =
         services(state)
             .filter(

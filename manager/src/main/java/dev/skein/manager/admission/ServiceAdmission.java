@@ -17,6 +17,9 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
+import dev.skein.manager.route.admission.RouteLabels;
+import dev.skein.manager.route.admission.RouteRules;
+import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ComposeOnly;
 import dev.skein.model.ConvergenceRules;
@@ -79,7 +82,7 @@ final class ServiceAdmission {
     }
     checkPublishedPorts(state, id, spec);
     RouteRules.check(state, id, spec);
-    warnings.addAll(RouteSecrets.check(state, ServiceSpec.getDefaultInstance(), spec, now));
+    warnings.addAll(RouteSecretRules.check(state, ServiceSpec.getDefaultInstance(), spec, now));
     checkTasks(state, 0, spec);
     if (state.services().size() >= Limits.SERVICES) {
       throw exhausted(
@@ -145,7 +148,7 @@ final class ServiceAdmission {
     checkReplicas(service.getSpec(), spec);
     checkPublishedPorts(state, service.getId(), spec);
     RouteRules.check(state, service.getId(), spec);
-    warnings.addAll(RouteSecrets.check(state, service.getSpec(), spec, now));
+    warnings.addAll(RouteSecretRules.check(state, service.getSpec(), spec, now));
     checkTasks(state, tasks(service.getSpec()), spec);
     var changed =
         request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);

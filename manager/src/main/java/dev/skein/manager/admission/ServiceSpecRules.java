@@ -9,6 +9,7 @@ import dev.skein.manager.fact.cron.CronException;
 import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.route.admission.RouteRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;

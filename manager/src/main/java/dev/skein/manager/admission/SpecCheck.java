@@ -1,5 +1,6 @@
 package dev.skein.manager.admission;
 
+import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
 import dev.skein.model.ServiceCounts;

@@ -1,7 +1,6 @@
 package dev.skein.manager.control;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.admission.CreateRouteAuthority;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.RearrangeAdmission;
 import dev.skein.manager.mutation.Mutation;
@@ -11,11 +10,12 @@ import dev.skein.manager.query.Listing;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.query.explain.Convergence;
-import dev.skein.manager.query.explain.RouteListing;
-import dev.skein.manager.query.explain.RouteProblems;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.stats.StatsView;
+import dev.skein.manager.route.admission.CreateRouteAuthority;
+import dev.skein.manager.route.query.RouteListing;
+import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.ServerStream;

@@ -43,7 +43,7 @@ public final class LeaderChannel extends Channel {
   /// Longest time that a call waits for a leader, in milliseconds.
   static final long PATIENCE_MS = 5_000;
 
-  private final LeaderRoute route;
+  private final LeaderLocator route;
   private final Function<Message, @Nullable Status> refusal;
   private final Executor executor;
   private final LongSupplier nanoTime;
@@ -52,7 +52,7 @@ public final class LeaderChannel extends Channel {
   /// @param refusal why a change must not be sent to the present leader; null if it may be sent
   /// @param executor runs blocking work; each waiting call occupies a thread
   public LeaderChannel(
-      LeaderRoute route,
+      LeaderLocator route,
       Function<Message, @Nullable Status> refusal,
       Executor executor,
       LongSupplier nanoTime) {

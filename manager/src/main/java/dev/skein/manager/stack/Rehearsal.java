@@ -1,15 +1,15 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.admission.DiskWarnings;
-import dev.skein.manager.admission.RouteSecrets;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.reconcile.ReconcilePlanner;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
+import dev.skein.manager.route.admission.RouteSecretRules;
+import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.LabelRoutes;
@@ -194,7 +194,7 @@ final class Rehearsal {
     var present = first.byName(Kinds.SECRET, secret.getSpec().getName());
     if (present != null && !present.getId().equals(secret.getId())) {
       var version = Resources.version(scratch.state(), Kinds.SECRET, secret);
-      RouteSecrets.checkVersion(scratch.state(), version.getSpec(), scratch.now());
+      RouteSecretRules.checkVersion(scratch.state(), version.getSpec(), scratch.now());
     }
   }
 

@@ -2,7 +2,6 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.admission.RouteLabels;
 import dev.skein.manager.admission.ShippedMounts;
 import dev.skein.manager.admission.VmImages;
 import dev.skein.manager.fact.Jobs;
@@ -12,6 +11,7 @@ import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;

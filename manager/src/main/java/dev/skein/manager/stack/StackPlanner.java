@@ -5,7 +5,6 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.mutation.Mutation;
@@ -15,6 +14,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.Wake;
+import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.Ports;

@@ -44,7 +44,7 @@ final class LeaderChannelTest {
   // Its clock is slow, so that a pause of the machine does not use up the calls' patience.
   private final LeaderChannel leader =
       new LeaderChannel(
-          new LeaderRoute(() -> leading), _ -> refusal, threads, () -> System.nanoTime() / 20);
+          new LeaderLocator(() -> leading), _ -> refusal, threads, () -> System.nanoTime() / 20);
 
   /// Answers when the test does.
   private static final class Manager extends ControlGrpc.ControlImplBase {

@@ -1,8 +1,8 @@
 package dev.skein.node.api;
 
-import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.model.LetterCase;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Times;
@@ -38,7 +38,7 @@ final class ApiCertificates {
   /// @param hosts this manager's host name and address
   /// @return the names in it, as in a `Host` header without brackets
   List<String> update(ClusterState state, List<String> hosts, Instant now) throws SSLException {
-    var api = ClusterApi.settings(state);
+    var api = ApiPortSettings.settings(state);
     var names =
         Stream.of(hosts, api.getNamesList(), List.of(api.getRoute(), "localhost", "127.0.0.1"))
             .flatMap(List::stream)

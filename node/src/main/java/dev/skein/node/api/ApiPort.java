@@ -2,8 +2,8 @@ package dev.skein.node.api;
 
 import dev.skein.api.ApiServer;
 import dev.skein.api.http.HttpServer;
-import dev.skein.manager.fact.ClusterApi;
-import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.manager.route.state.ApiPortSettings;
+import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.model.Routes;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.NodeRecord;
@@ -62,7 +62,7 @@ public final class ApiPort {
       watch = store.watch(this::committed);
     }
     var state = store.state();
-    var settings = ClusterApi.settings(state);
+    var settings = ApiPortSettings.settings(state);
     var wanted = new InetSocketAddress(record.getListenAddr(), settings.getPort());
     if (!wanted.equals(address)) {
       stopListening();
@@ -82,11 +82,11 @@ public final class ApiPort {
         problem = "";
         LOG.info("listening for clients with a token on port {}", wanted.getPort());
       }
-      var routes = ClusterApi.routes(settings);
+      var routes = ApiPortSettings.routes(settings);
       var host = settings.getNamesCount() > 0 ? settings.getNames(0) : record.getAdvertiseHost();
       url =
           routes.isEmpty()
-              ? "https://" + ClusterApi.address(host, wanted.getPort())
+              ? "https://" + ApiPortSettings.address(host, wanted.getPort())
               : Routes.url(ClusterRoutes.config(state), routes.getFirst());
     } catch (IOException | IllegalArgumentException e) {
       stopListening();

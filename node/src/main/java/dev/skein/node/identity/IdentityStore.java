@@ -8,7 +8,7 @@ import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import dev.skein.state.seal.UnlockKey;
 import dev.skein.state.seal.WrappingKey;
-import dev.skein.worker.agent.routing.SealedStore;
+import dev.skein.worker.route.EncryptedRecord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -57,7 +57,7 @@ public final class IdentityStore {
   }
 
   /// The place for the node's copy of the routes' keys. It opens only with the saved identity.
-  public SealedStore routing() {
+  public EncryptedRecord routing() {
     return routing;
   }
 

@@ -6,7 +6,7 @@ import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import dev.skein.state.seal.WrappingKey;
-import dev.skein.worker.agent.routing.SealedStore;
+import dev.skein.worker.route.EncryptedRecord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 /// A random key seals the copy, and a key derived from the node's private key wraps that one. Each
 /// renewal brings another private key, so each certificate has a key file of its own. The new file
 /// is written before the identity, and the old one is deleted after it: a crash loses nothing.
-final class SealedRouting implements SealedStore {
+final class SealedRouting implements EncryptedRecord {
   private static final Logger LOG = LoggerFactory.getLogger(SealedRouting.class);
   private static final byte[] PURPOSE = "skein-routing-copy".getBytes(StandardCharsets.US_ASCII);
   private static final String KEY_SUFFIX = ".key";

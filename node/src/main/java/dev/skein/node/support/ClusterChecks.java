@@ -7,14 +7,14 @@ import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
 import dev.skein.manager.fact.BackupStates;
-import dev.skein.manager.fact.CertificateStatus;
-import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Repositories;
 import dev.skein.manager.fact.RepositoryHealth;
-import dev.skein.manager.fact.RouteUses;
-import dev.skein.manager.query.explain.RouteProblems;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.query.explain.VolumeProblems;
+import dev.skein.manager.route.query.RouteProblems;
+import dev.skein.manager.route.state.CertificateStatus;
+import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
@@ -124,7 +124,7 @@ final class ClusterChecks {
   }
 
   private static List<Finding> routes(ClusterState state, Instant now) {
-    var problems = RouteProblems.of(state, RouteUses.all(state), now);
+    var problems = RouteProblems.of(state, RouteReferences.all(state), now);
     if (problems.isEmpty()) {
       return List.of(ok("routes", "nodes serve them, and no certificate is missing or overdue"));
     }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.Route;
-import dev.skein.worker.stats.RouteMetrics;
+import dev.skein.worker.route.RouteMetrics;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -25,15 +25,16 @@ public final class SteppedMesh implements AutoCloseable {
       new ManualIoEventLoop(null, Thread.currentThread(), EpollIoHandler.newFactory(), clock);
   private final Quota quota = new Quota(Integer.MAX_VALUE);
   private final HttpLoop loop;
-  private final Door door;
+  private final HttpListener door;
 
   /// Listens on a free port of the replica's address.
   public SteppedMesh(InetSocketAddress replica) throws IOException {
     var table =
-        new Table(MeshConfig.defaults(replica.getAddress()), InstantSource.system(), new Deaf());
+        new ProxyTable(
+            MeshConfig.defaults(replica.getAddress()), InstantSource.system(), new Deaf());
     loop = new HttpLoop(io, () -> 0, table, quota);
     door =
-        new Door(
+        new HttpListener(
             StreamServer.listen(new InetSocketAddress(replica.getAddress(), 0), 16), List.of(loop));
     var port = PortConfig.newBuilder().setTargetPort(80);
     var service =

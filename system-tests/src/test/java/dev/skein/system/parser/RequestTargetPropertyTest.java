@@ -7,8 +7,8 @@ import static dev.skein.system.parser.Texts.several;
 import static dev.skein.system.parser.Texts.word;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.ingress.route.Client;
-import dev.skein.ingress.route.Decision;
+import dev.skein.ingress.route.ClientState;
+import dev.skein.ingress.route.RequestDecision;
 import dev.skein.ingress.route.Router;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
@@ -74,7 +74,7 @@ class RequestTargetPropertyTest extends ParserProperties {
     }
     var request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, parts[1]);
     request.headers().set("Host", parts[0]);
-    if (!(decide(request) instanceof Decision.Forward<String>(var visit))) {
+    if (!(decide(request) instanceof RequestDecision.Forward<String>(var visit))) {
       return false;
     }
     assertThat(request.headers().get("Host")).matches("(?i)a\\.test\\.?(:[0-9]{0,5})?");
@@ -85,7 +85,7 @@ class RequestTargetPropertyTest extends ParserProperties {
     return true;
   }
 
-  private static Decision<String> decide(HttpRequest request) {
+  private static RequestDecision<String> decide(HttpRequest request) {
     var route = Route.newBuilder().setHost("a.test").setAllowHttp(true);
     var service =
         MeshService.newBuilder()
@@ -95,7 +95,7 @@ class RequestTargetPropertyTest extends ParserProperties {
     try (var router = new Router<String>()) {
       router.apply(
           MeshUpdate.newBuilder().addServices(service).build(), (_, each) -> each.getPath());
-      var client = new Client(InetAddress.getLoopbackAddress(), Runnable::run);
+      var client = new ClientState(InetAddress.getLoopbackAddress(), Runnable::run);
       return Bounded.parse(() -> router.decide(request, client, 0)).orElseThrow();
     }
   }

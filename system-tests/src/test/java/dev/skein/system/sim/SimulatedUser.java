@@ -2,8 +2,8 @@ package dev.skein.system.sim;
 
 import dev.skein.manager.admission.RearrangeAdmission;
 import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;

@@ -248,7 +248,7 @@ final class HttpsStoryTest {
   /// The gRPC client trusts only the first CA, so its calls succeed only on its first connection.
   @Test
   @Order(6)
-  @ReleaseOnly(cheaper = {"AcmeDutyTest", "RouteProxyTest"})
+  @ReleaseOnly(cheaper = {"AcmeReconcilerTest", "RouteProxyTest"})
   void renewalsUpdatesAndAnAbsentCaLoseNoRequest() throws Exception {
     var node = CLUSTER.node("m1");
     var answers = new ConcurrentLinkedQueue<String>();

@@ -6,6 +6,7 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
+import dev.skein.cli.command.route.RoutingFlags;
 import dev.skein.cli.command.service.Rebalance;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;

@@ -2,10 +2,10 @@ package dev.skein.manager.access.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.ClusterApi;
-import dev.skein.manager.fact.ClusterRoutes;
-import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.route.state.ApiPortSettings;
+import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.RouteCheck;
@@ -67,10 +67,10 @@ public final class ApiPortRules {
   /// The API can't take a port or a host from a service.
   public static void checkChange(ClusterState state, ClusterSpec spec) throws Rejection {
     var api = spec.getApi();
-    if (api.equals(ClusterApi.settings(state))) {
+    if (api.equals(ApiPortSettings.settings(state))) {
       return;
     }
-    for (var manager : ClusterApi.managers(state)) {
+    for (var manager : ApiPortSettings.managers(state)) {
       var status = manager.getManagerStatus();
       if (Stream.of(status.getAddr(), status.getRaftAddr())
           .anyMatch(each -> each.endsWith(":" + api.getPort()))) {
@@ -82,10 +82,11 @@ public final class ApiPortRules {
       if (Stream.concat(
               service.getSpec().getEndpointSpec().getPortsList().stream(),
               service.getEndpoint().getPortsList().stream())
-          .anyMatch(port -> ClusterApi.needs(api, port))) {
+          .anyMatch(port -> ApiPortSettings.needs(api, port))) {
         throw invalid("api-port %d is already in use by service '%s'", api.getPort(), name);
       }
-      if (RouteUses.of(service).stream().anyMatch(each -> each.getHost().equals(api.getRoute()))) {
+      if (RouteReferences.of(service).stream()
+          .anyMatch(each -> each.getHost().equals(api.getRoute()))) {
         throw invalid("host %s is already in use by service '%s'", api.getRoute(), name);
       }
     }

@@ -2,12 +2,12 @@ package dev.skein.manager.access.token;
 
 import com.google.protobuf.Empty;
 import dev.skein.manager.access.admission.TokenAdmission;
-import dev.skein.manager.admission.CreateRouteAuthority;
 import dev.skein.manager.admission.Mutations;
-import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.Lookup;
+import dev.skein.manager.route.admission.CreateRouteAuthority;
+import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ApiToken;
@@ -104,6 +104,6 @@ public final class TokenService extends TokensGrpc.TokensImplBase {
     }
     var root = Lookup.cluster(store.state()).getRouteAuthority().getCertificate();
     var digest = Sha256.hex(Pem.decode(Pem.CERTIFICATE, root));
-    return new ApiToken(credential.text(), digest, ClusterApi.addresses(store.state())).text();
+    return new ApiToken(credential.text(), digest, ApiPortSettings.addresses(store.state())).text();
   }
 }

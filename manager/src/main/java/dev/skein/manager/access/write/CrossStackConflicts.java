@@ -3,8 +3,8 @@ package dev.skein.manager.access.write;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_HOST;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_IMAGE;
 
-import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
@@ -77,8 +77,8 @@ final class CrossStackConflicts {
       denials.requireShared(SHARE_KIND_HOST, host, "has routes outside your stacks");
     }
     var state = tenant.state();
-    if (ClusterApi.settings(state).getNamesList().contains(host)
-        || ClusterApi.managers(state).stream()
+    if (ApiPortSettings.settings(state).getNamesList().contains(host)
+        || ApiPortSettings.managers(state).stream()
             .anyMatch(manager -> host.equalsIgnoreCase(manager.getDescription().getHostname()))) {
       denials.requireShared(SHARE_KIND_HOST, host, "is a name of the managers");
     }

@@ -1,9 +1,9 @@
 package dev.skein.manager.plan.allocate;
 
-import dev.skein.manager.fact.ClusterApi;
-import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.route.state.ApiPortSettings;
+import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.PortConfig;
@@ -140,7 +140,7 @@ final class PublishedPorts {
       var routing = ClusterRoutes.config(state);
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpPort(routing)));
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpsPort(routing)));
-      hostPorts.add(new Port(Protocol.PROTOCOL_TCP, ClusterApi.settings(state).getPort()));
+      hostPorts.add(new Port(Protocol.PROTOCOL_TCP, ApiPortSettings.settings(state).getPort()));
       for (var service : state.services().values()) {
         for (var port : service.getEndpoint().getPortsList()) {
           if (!Endpoints.isHostMode(port)) {

@@ -1,6 +1,5 @@
 package dev.skein.manager.plan.update;
 
-import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
@@ -15,6 +14,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.Routes;
 import dev.skein.model.TaskStates;

@@ -1,10 +1,10 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Upgrades;
+import dev.skein.manager.route.session.RoutingFeed;
+import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkFeed;
-import dev.skein.manager.session.routing.RoutingFeed;
 import dev.skein.model.Defaults;
 import dev.skein.model.Roots;
 import dev.skein.model.Times;

@@ -1,9 +1,9 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.Endpoints;
-import dev.skein.manager.fact.RoutePorts;
-import dev.skein.manager.fact.RouteUses;
+import dev.skein.manager.route.state.ApiPortSettings;
+import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.ApiToken;
 import dev.skein.model.Defaults;
@@ -132,7 +132,7 @@ final class MeshTable {
 
   /// The API's route, whose endpoints are the managers. Tokens pass the nodes only inside TLS.
   private static @Nullable MeshService managers(ClusterState state) {
-    var routes = RouteUses.of(state.cluster());
+    var routes = RouteReferences.of(state.cluster());
     if (routes.isEmpty()) {
       return null;
     }
@@ -140,7 +140,7 @@ final class MeshTable {
     var port = route.getTargetPort();
     var mesh = MeshService.newBuilder().setServiceId(Routes.API_SERVICE).addRoutes(route);
     mesh.addRoutes(route.setHost(ApiToken.SERVER_NAME));
-    for (var manager : ClusterApi.managers(state)) {
+    for (var manager : ApiPortSettings.managers(state)) {
       if (!reach(manager).isEmpty()) {
         mesh.addEndpointsBuilder()
             .setTaskId(manager.getId())

@@ -7,10 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Specs;
-import dev.skein.manager.fact.ClusterApi;
-import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.explain.RouteListing;
+import dev.skein.manager.route.query.RouteListing;
+import dev.skein.manager.route.state.ApiPortSettings;
+import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.Assignment;
 import dev.skein.model.Features;
@@ -171,7 +171,7 @@ class RouteDispatchTest {
     assertThat(table(session).getEndpointsList())
         .extracting(each -> each.getAddr() + ":" + each.getPorts(0).getPublishedPort())
         .containsExactly(DispatchWorld.addressOf("n1") + ":7443");
-    assertThat(ClusterApi.addresses(world.store.state()))
+    assertThat(ApiPortSettings.addresses(world.store.state()))
         .containsExactly("skein.test:443", "[fd00::9]:7443", "10.0.0.1:7443");
     assertThat(
             RouteListing.pages(ReadScope.all(world.store.state()), world.now)

@@ -1,0 +1,35 @@
+package dev.skein.api.endpoint.route;
+
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.operation.Operation;
+import dev.skein.proto.v1.ListRoutesRequest;
+import dev.skein.proto.v1.RouteList;
+import dev.skein.proto.v1.RouteRoot;
+import dev.skein.proto.v1.RouteRootRequest;
+import io.grpc.StatusException;
+import java.util.List;
+
+/// `/skein/v1/routes`: the services' routes by host name, and the cluster's authority for them.
+public record RouteEndpoints(ControlClient control) {
+  public List<Operation<?, ?>> operations() {
+    return Operation.needNewLeader(
+        "has no routes: update skein on all managers",
+        operation("GET /skein/v1/routes", "route.list", VIEW).answers(RouteList.class, _ -> list()),
+        operation("GET /skein/v1/routes/ca", "route.ca", VIEW)
+            .answers(
+                RouteRoot.class,
+                _ -> control.call().getRouteRoot(RouteRootRequest.getDefaultInstance())));
+  }
+
+  private RouteList list() throws StatusException, InterruptedException {
+    var pages = control.call().listRoutes(ListRoutesRequest.getDefaultInstance());
+    var all = RouteList.newBuilder();
+    for (var page = pages.read(); page != null; page = pages.read()) {
+      all.mergeFrom(page);
+    }
+    return all.build();
+  }
+}

@@ -1,0 +1,103 @@
+package dev.skein.ingress.http;
+
+import dev.skein.ingress.balance.EndpointPool;
+import dev.skein.ingress.balance.RateLimit;
+import dev.skein.metrics.Latency;
+import dev.skein.proto.v1.HttpCounters;
+import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.Route;
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/// A route or a port with `app=http`: its replicas, settings and counters. It stays the same object
+/// while its service has it. Thread-safe.
+final class BackendService {
+  /// @param route the default instance for a port
+  /// @param options the default instance for a route
+  /// @param responseNanos like `idleNanos`, [Long#MAX_VALUE] for no limit
+  record Settings(
+      EndpointPool pool,
+      Route route,
+      PortOptions options,
+      long holdNanos,
+      long responseNanos,
+      long idleNanos) {}
+
+  private static final int STATUS_CLASSES = 5;
+
+  final String serviceId;
+
+  /// 0 for a route.
+  final int port;
+
+  final AtomicInteger open = new AtomicInteger();
+  final AtomicInteger held = new AtomicInteger();
+  final LongAdder connections = new LongAdder();
+  final LongAdder active = new LongAdder();
+  final LongAdder requests = new LongAdder();
+  final LongAdder bytesFromClients = new LongAdder();
+  final LongAdder bytesToClients = new LongAdder();
+  final LongAdder retries = new LongAdder();
+  final LongAdder refused = new LongAdder();
+  final Latency latency = new Latency();
+  volatile Settings settings;
+
+  /// The table has lost it. Requests that are under way still get their answers.
+  volatile boolean removed;
+
+  private final AtomicLongArray answers = new AtomicLongArray(STATUS_CLASSES);
+  private final RateLimit rate = new RateLimit();
+  private final int connectionsMax;
+
+  BackendService(String serviceId, int port, Settings settings, int connectionsMax) {
+    this.serviceId = serviceId;
+    this.port = port;
+    this.settings = settings;
+    this.connectionsMax = connectionsMax;
+  }
+
+  /// Checks the options of a port, on the loop that accepts.
+  boolean allowsConnection(long nowNanos) {
+    var options = settings.options();
+    int max = options.getMaxConnections() > 0 ? options.getMaxConnections() : connectionsMax;
+    return (options.getMaxRate() == 0 || rate.tryTake(options.getMaxRate(), nowNanos))
+        && open.get() < max;
+  }
+
+  void answered(int status) {
+    answers.incrementAndGet(Math.min(status / 100, STATUS_CLASSES) - 1);
+  }
+
+  /// Null for a route that was never used.
+  @Nullable HttpCounters counters() {
+    var counts = IntStream.range(0, STATUS_CLASSES).mapToObj(answers::get).toList();
+    if (port == 0
+        && requests.sum() + connections.sum() == 0
+        && counts.stream().allMatch(each -> each == 0)) {
+      return null;
+    }
+    return HttpCounters.newBuilder()
+        .setServiceId(serviceId)
+        .setHost(settings.route().getHost())
+        .setPath(settings.route().getPath())
+        .setPort(port)
+        .setOpenConnections(open.get())
+        .setConnections(connections.sum())
+        // The sum of an adder is no snapshot.
+        .setActive(Math.max(0, active.sum()))
+        .setHeld(held.get())
+        .setRequests(requests.sum())
+        .addAllAnswers(counts)
+        .setBytesFromClients(bytesFromClients.sum())
+        .setBytesToClients(bytesToClients.sum())
+        .setRetries(retries.sum())
+        .setRefused(refused.sum())
+        .addAllLatencyBuckets(Arrays.stream(latency.counts()).boxed().toList())
+        .setLatencyNanos((long) (latency.sumSeconds() * 1e9))
+        .build();
+  }
+}

@@ -1,0 +1,226 @@
+package dev.skein.ingress.http;
+
+import dev.skein.ingress.balance.Replica;
+import dev.skein.ingress.balance.Session;
+import dev.skein.ingress.socket.StreamSocket;
+import dev.skein.proto.v1.ProxyProtocol;
+import dev.skein.proto.v1.SessionAffinity;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelException;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// Finds a replica for an exchange: tries one after another, and holds the request while none
+/// answers.
+///
+/// Only an exchange counts as open on a replica, so a drain never waits for an idle client. Any
+/// thread may call the methods of [Session].
+final class ReplicaDialer implements Session {
+  final BackendService target;
+  private final Exchange exchange;
+  private final ClientConnection connection;
+  private final HttpLoop loop;
+  private final @Nullable String preferredTask;
+  private final List<Replica> tried = new ArrayList<>();
+  private BackendService.Settings settings;
+  private @Nullable Replica replica;
+  private @Nullable Upstream link;
+  private boolean ended;
+  private long heldSinceNanos;
+
+  /// 0 unless the request is held.
+  private long pauseNanos;
+
+  ReplicaDialer(
+      Exchange exchange,
+      ClientConnection connection,
+      BackendService target,
+      @Nullable String preferredTask) {
+    this.exchange = exchange;
+    this.connection = connection;
+    this.loop = connection.loop;
+    this.target = target;
+    this.settings = target.settings;
+    this.preferredTask = preferredTask;
+  }
+
+  BackendService.Settings settings() {
+    return settings;
+  }
+
+  @Nullable String taskId() {
+    return replica == null ? null : replica.taskId;
+  }
+
+  /// Tries the next replica, or waits for one.
+  void connect() {
+    settings = target.settings;
+    long now = loop.now();
+    var next =
+        tried.size() < TRIES_PER_ROUND_MAX ? settings.pool().acquire(this, now, tried) : null;
+    if (next != null) {
+      replica = next;
+      try {
+        link = linkTo(next, now);
+        link.serve(exchange);
+        return;
+      } catch (IOException | ChannelException e) {
+        loop.warn("no socket for a connection to " + next, e);
+        leave(false);
+      }
+    }
+    hold(now);
+  }
+
+  private Upstream linkTo(Replica next, long now) throws IOException {
+    var header = settings.options().getProxyProtocol();
+    var links =
+        connection.links(
+            header != ProxyProtocol.PROXY_PROTOCOL_UNSPECIFIED
+                || HttpRules.authenticatesConnection(exchange.request));
+    if (exchange.needsHttp2(settings.route())) {
+      var shared = links.withRoom(next, now);
+      if (shared == null) {
+        shared = new Http2Upstream(loop, open(next, header), next);
+        links.add(next, shared);
+      }
+      return shared.newStream();
+    }
+    var idle = exchange.isTunnel() ? null : links.takeIdle(next, now);
+    return idle != null ? idle : new Http1Upstream(loop, open(next, header), next, links);
+  }
+
+  private PipelineSocket open(Replica next, ProxyProtocol header) throws IOException {
+    var socket = new PipelineSocket(loop, StreamSocket.open(next.address.getAddress()), null);
+    if (header != ProxyProtocol.PROXY_PROTOCOL_UNSPECIFIED) {
+      socket.beginWith(connection.origin.writeHeader(header, Unpooled.buffer()));
+    }
+    return socket;
+  }
+
+  private void hold(long now) {
+    if (pauseNanos == 0) {
+      pauseNanos = PAUSE_FIRST_NANOS;
+      heldSinceNanos = now;
+      int held = target.held.incrementAndGet();
+      if (held > loop.table.config.tcp().heldPerPortMax()) {
+        refuse();
+        return;
+      }
+      if (held == 1 && settings.pool().isEmpty()) {
+        loop.table.listener.waiting(target.serviceId);
+      }
+    }
+    long left = heldSinceNanos + settings.holdNanos() - now;
+    if (left <= 0 || target.removed) {
+      refuse();
+      return;
+    }
+    connection.socket.after(Math.min(pauseNanos, left), this::nextRound);
+    pauseNanos = Math.min(pauseNanos * 2, PAUSE_MAX_NANOS);
+  }
+
+  private void refuse() {
+    target.refused.increment();
+    exchange.fail(HttpResponseStatus.SERVICE_UNAVAILABLE);
+  }
+
+  private void nextRound() {
+    if (!ended && link == null) {
+      tried.clear();
+      connect();
+    }
+  }
+
+  void connected() {
+    endHold();
+    settings.pool().succeeded(Objects.requireNonNull(replica));
+  }
+
+  /// Leaves the replica for another one.
+  ///
+  /// @param unreachable whether other requests should avoid it too
+  void retry(boolean unreachable) {
+    var failed = Objects.requireNonNull(replica);
+    if (unreachable) {
+      settings.pool().failed(failed, loop.now());
+    }
+    target.retries.increment();
+    tried.add(failed);
+    leave(false);
+    connect();
+  }
+
+  void end(boolean reusable) {
+    ended = true;
+    endHold();
+    leave(reusable);
+  }
+
+  private void endHold() {
+    if (pauseNanos > 0) {
+      pauseNanos = 0;
+      target.held.decrementAndGet();
+    }
+  }
+
+  private void leave(boolean reusable) {
+    if (link != null) {
+      link.release(reusable);
+      link = null;
+    }
+    if (replica != null) {
+      settings.pool().release(replica, this);
+      replica = null;
+    }
+  }
+
+  @Override
+  public @Nullable Predicate<String> preferred() {
+    return preferredTask == null ? null : preferredTask::equals;
+  }
+
+  @Override
+  public @Nullable InetAddress affinity() {
+    return settings.options().getAffinity() == SessionAffinity.SESSION_AFFINITY_CLIENT
+        ? connection.origin.client().getAddress()
+        : null;
+  }
+
+  @Override
+  public void suspect(Replica silent) {
+    connection.socket.soon(
+        () -> {
+          if (replica == silent && exchange.canRepeat()) {
+            exchange.broken();
+          }
+        });
+  }
+
+  @Override
+  public void evict(Replica gone) {
+    awaitLastBytes(gone, 1);
+  }
+
+  /// A slow client still gets the answer of a replica that stopped in order.
+  private void awaitLastBytes(Replica gone, int turn) {
+    connection.socket.after(
+        LAST_BYTES_NANOS,
+        () -> {
+          if (replica != gone) {
+            return;
+          }
+          if (!exchange.client.isWritable() && turn < LAST_BYTES_TURNS_MAX) {
+            awaitLastBytes(gone, turn + 1);
+          } else {
+            exchange.broken();
+          }
+        });
+  }
+}

@@ -1,0 +1,67 @@
+package dev.skein.ingress.http;
+
+import dev.skein.ingress.balance.Replica;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/// The connections to replicas that the clients of one event loop share, or that one client has to
+/// itself.
+final class UpstreamPool {
+  /// Shorter than the keep-alive time of common servers (2 s and more), so that no request meets a
+  /// connection that its server is closing.
+  static final long IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
+
+  /// The one that was used last comes last.
+  private final Map<Replica, ArrayDeque<Http1Upstream>> idle = new HashMap<>();
+
+  private final Map<Replica, List<Http2Upstream>> multiplexed = new HashMap<>();
+
+  /// An idle link, or null.
+  @Nullable Http1Upstream takeIdle(Replica replica, long nowNanos) {
+    var links = idle.get(replica);
+    while (links != null && !links.isEmpty()) {
+      var link = links.removeLast();
+      if (!link.closeIfStale(nowNanos)) {
+        return link;
+      }
+    }
+    return null;
+  }
+
+  void rest(Replica replica, Http1Upstream link) {
+    idle.computeIfAbsent(replica, _ -> new ArrayDeque<>()).add(link);
+  }
+
+  /// A connection with room for another stream, or null.
+  @Nullable Http2Upstream withRoom(Replica replica, long nowNanos) {
+    for (var link : multiplexed.getOrDefault(replica, List.of())) {
+      if (!link.closeIfStale(nowNanos) && link.hasRoom()) {
+        return link;
+      }
+    }
+    return null;
+  }
+
+  void add(Replica replica, Http2Upstream link) {
+    multiplexed.computeIfAbsent(replica, _ -> new ArrayList<>()).add(link);
+  }
+
+  void closeIdle(long nowNanos) {
+    idle.values().forEach(links -> links.removeIf(each -> each.closeIfStale(nowNanos)));
+    idle.values().removeIf(Collection::isEmpty);
+    multiplexed.values().forEach(links -> links.removeIf(each -> each.closeIfStale(nowNanos)));
+    multiplexed.values().removeIf(Collection::isEmpty);
+  }
+
+  /// Call it when no exchange uses them any more.
+  void close() {
+    idle.values().forEach(links -> links.forEach(Http1Upstream::close));
+    multiplexed.values().forEach(links -> links.forEach(each -> each.socket.closeNow()));
+  }
+}

@@ -1,0 +1,192 @@
+package dev.skein.ingress.process;
+
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessId;
+import dev.skein.host.process.Signal;
+import dev.skein.host.process.Signals;
+import dev.skein.proto.v1.ProxyHello;
+import dev.skein.proto.v1.ProxyOrder;
+import dev.skein.proto.v1.ProxyReport;
+import dev.skein.proto.v1.ProxyStats;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The daemon's side of one proxy. Its thread talks to the process; all else is guarded by the lock
+/// of [ProxySupervisor].
+final class ProxyHandle {
+  private static final Logger log = LoggerFactory.getLogger(ProxyHandle.class);
+  private static final int REPORT_BYTES_MAX = 32 << 20;
+  private static final Duration CONNECT_PAUSE = Duration.ofMillis(10);
+  private static final int OUTPUT_BYTES_MAX = 400;
+
+  /// How many ticks a proxy may take to answer, and a new one to start. Ticks, because a machine
+  /// that was suspended has not seen its proxy stuck.
+  private static final int ANSWER_TICKS = 15;
+
+  private static final int START_TICKS = 60;
+
+  /// The names of the sockets on which it accepts.
+  final Set<String> sockets = new HashSet<>();
+
+  final Set<String> drained = new HashSet<>();
+  final CompletableFuture<Void> greeted = new CompletableFuture<>();
+  @Nullable ProxyHello hello;
+  ProxyStats stats = ProxyStats.getDefaultInstance();
+  boolean retiring;
+
+  /// Whether this daemon has sent it the whole table, and whether it has confirmed that.
+  boolean informed;
+
+  boolean serving;
+
+  private final ProxyCommand command;
+  private final boolean adopted;
+  private final Queue<CompletableFuture<Void>> unanswered = new ArrayDeque<>();
+  private int silentTicks;
+  private volatile @Nullable ProcessId process;
+  private volatile @Nullable ControlSocket control;
+  private volatile boolean released;
+
+  /// @param process null to start one
+  ProxyHandle(ProxyCommand command, @Nullable ProcessId process) {
+    this.command = command;
+    this.process = process;
+    adopted = process != null;
+  }
+
+  void start(String build, ProxySupervisor owner) {
+    Thread.ofPlatform().name("proxy-link").daemon().start(() -> run(build, owner));
+  }
+
+  private void run(String build, ProxySupervisor owner) {
+    String why;
+    try (var socket = connect(build)) {
+      control = socket;
+      while (!released) {
+        var report = ProxyReport.parseFrom(socket.receive(REPORT_BYTES_MAX));
+        var sent = new ArrayList<ListeningSocket>();
+        while (sent.size() < report.getHello().getSockets()) {
+          sent.add(socket.receiveSocket());
+        }
+        report.getWarningsList().forEach(text -> log.warn("HTTP proxy: {}", text));
+        owner.reported(this, report, sent);
+      }
+      return;
+    } catch (IOException | RuntimeException e) {
+      why = lastWords(e);
+    }
+    if (!released) {
+      // It may live on, and must not serve an outdated table.
+      kill();
+      owner.ended(this, why);
+    }
+  }
+
+  private ControlSocket connect(String build) throws IOException {
+    var id = process;
+    if (id == null) {
+      id =
+          ProcFs.stat(command.start(build).pid())
+              .orElseThrow(() -> new IOException("it ended at once"))
+              .id();
+      process = id;
+    }
+    while (true) {
+      try {
+        return ControlSocket.connect(
+            command.directory().path(), ProxyDirectory.socketName(id.pid()));
+      } catch (IOException e) {
+        if (released || !ProcFs.alive(id)) {
+          // Without its socket nobody could find it later.
+          kill();
+          throw new IOException("it ended during its start", e);
+        }
+        LockSupport.parkNanos(CONNECT_PAUSE.toNanos());
+      }
+    }
+  }
+
+  private String lastWords(Exception failure) {
+    try (var in = Files.newInputStream(command.directory().output())) {
+      var text = new String(in.readNBytes(OUTPUT_BYTES_MAX), StandardCharsets.UTF_8).strip();
+      return failure.getMessage() + (text.isEmpty() ? "" : ": " + text.replaceAll("\\s+", " "));
+    } catch (IOException e) {
+      return String.valueOf(failure.getMessage());
+    }
+  }
+
+  /// Sends an order after the hello. The result completes with its answer, and never if none comes.
+  CompletableFuture<Void> order(ProxyOrder.Builder order, List<ListeningSocket> more) {
+    var answered = new CompletableFuture<Void>();
+    unanswered.add(answered);
+    Objects.requireNonNull(control).post(order.setSockets(more.size()).build(), more);
+    return answered;
+  }
+
+  CompletableFuture<Void> order(ProxyOrder.Builder order) {
+    return order(order, List.of());
+  }
+
+  /// Has it accept on these sockets.
+  ///
+  /// @param only whether it closes its others
+  void listenOn(Map<String, ListeningSocket> wanted, boolean only) {
+    var stop = sockets.stream().filter(name -> only && !wanted.containsKey(name)).toList();
+    var more = wanted.values().stream().filter(each -> sockets.add(each.name())).toList();
+    if (!stop.isEmpty() || !more.isEmpty()) {
+      stop.forEach(sockets::remove);
+      var _ = order(ProxyOrder.newBuilder().addAllStopListening(stop), more);
+    }
+  }
+
+  void answered() {
+    silentTicks = 0;
+    unanswered.remove().complete(null);
+  }
+
+  /// Asks for a sign of life, or kills a proxy that gives none.
+  void tick() {
+    if (hello != null && unanswered.isEmpty()) {
+      silentTicks = 0;
+      var _ = order(ProxyOrder.newBuilder());
+    } else if (++silentTicks == (adopted || serving ? ANSWER_TICKS : START_TICKS)) {
+      log.warn("the HTTP proxy does not answer: killing it");
+      kill();
+    }
+  }
+
+  private void kill() {
+    var id = process;
+    try {
+      if (id != null) {
+        Signals.send(id, Signal.KILL);
+      }
+    } catch (IOException e) {
+      log.warn("the HTTP proxy can't be ended: {}", e.getMessage());
+    }
+  }
+
+  /// Leaves the proxy to the next daemon.
+  void release() {
+    released = true;
+    var socket = control;
+    if (socket != null) {
+      socket.hangUp();
+    }
+  }
+}

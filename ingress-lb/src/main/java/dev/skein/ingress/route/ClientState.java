@@ -1,0 +1,45 @@
+package dev.skein.ingress.route;
+
+import io.netty.util.NetUtil;
+import java.net.InetAddress;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/// What the router remembers of one connection. Confined to the connection's event loop.
+public final class ClientState {
+  final InetAddress peer;
+  final String peerText;
+  final Executor loop;
+
+  /// The host of the TLS hello; null on a plain connection.
+  @Nullable String serverName;
+
+  /// The certificate that the client has seen.
+  @Nullable String certificateName;
+
+  private @Nullable HostHeader authority;
+  private @Nullable Subnets proxies;
+  private boolean trusted;
+
+  public ClientState(InetAddress peer, Executor loop) {
+    this.peer = peer;
+    this.peerText = NetUtil.toAddressString(peer);
+    this.loop = loop;
+  }
+
+  /// Parses a `Host` header, unless it is that of the previous request.
+  @Nullable HostHeader authority(@Nullable String host) {
+    if (authority == null || !authority.text().equals(host)) {
+      authority = host == null ? null : HostHeader.parse(host);
+    }
+    return authority;
+  }
+
+  boolean isOneOf(Subnets trustedProxies) {
+    if (proxies != trustedProxies) {
+      proxies = trustedProxies;
+      trusted = trustedProxies.contains(peer);
+    }
+    return trusted;
+  }
+}

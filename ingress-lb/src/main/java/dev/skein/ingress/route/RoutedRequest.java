@@ -1,0 +1,121 @@
+package dev.skein.ingress.route;
+
+import com.google.gson.JsonObject;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.Route;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.util.NetUtil;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/// One request on its route.
+public final class RoutedRequest<T> {
+  private static final int LOGGED_LENGTH_MAX = 1024;
+
+  final CompiledRoute<T> rule;
+  final ForwardedHeaders from;
+  final HostHeader authority;
+
+  /// As the client wrote it, without the query.
+  final String path;
+
+  private final HttpRequest request;
+  private final long beganNanos;
+  private @Nullable String preferredTask;
+
+  RoutedRequest(
+      CompiledRoute<T> rule,
+      HttpRequest request,
+      ForwardedHeaders from,
+      HostHeader authority,
+      String path,
+      long beganNanos) {
+    this.rule = rule;
+    this.request = request;
+    this.from = from;
+    this.authority = authority;
+    this.path = path;
+    this.beganNanos = beganNanos;
+  }
+
+  public T target() {
+    return rule.target;
+  }
+
+  public Route route() {
+    return rule.route;
+  }
+
+  /// The id of the task that the sticky cookie names.
+  public @Nullable String preferredTask() {
+    return preferredTask;
+  }
+
+  /// Adds what the route wants to the final answer of a task.
+  public void answering(HttpResponse response, String taskId) {
+    if (rule.cookie != null && !taskId.equals(preferredTask)) {
+      rule.cookie.set(response, taskId, from.secure());
+    }
+  }
+
+  /// The JSON for the access log, without a line end.
+  ///
+  /// @param status 0 if the client left before an answer
+  /// @param taskId null if the request reached no replica
+  public String logLine(
+      Instant now, int status, long bytesToClient, @Nullable String taskId, long nanos) {
+    var line = new JsonObject();
+    line.addProperty("time", now.toString());
+    line.addProperty("client", NetUtil.toAddressString(from.address()));
+    line.addProperty("scheme", from.secure() ? "https" : "http");
+    line.addProperty("method", shortened(request.method().name()));
+    line.addProperty("host", authority.host());
+    line.addProperty("path", shortened(path));
+    line.addProperty("status", status);
+    line.addProperty("bytes", bytesToClient);
+    line.addProperty("duration_ms", Math.round((nanos - beganNanos) / 1e3) / 1e3);
+    line.addProperty("route", rule.address);
+    line.addProperty("service", rule.serviceName);
+    line.addProperty("task", taskId);
+    line.addProperty("user_agent", shortened(request.headers().get("User-Agent", "")));
+    return UserText.oneLine(line.toString());
+  }
+
+  private static String shortened(String text) {
+    return text.length() <= LOGGED_LENGTH_MAX ? text : text.substring(0, LOGGED_LENGTH_MAX) + "...";
+  }
+
+  /// Rewrites the request for a replica.
+  RequestDecision<T> forward(ClientState client) {
+    var prefix = rule.route.getStripPrefix() ? rule.route.getPath() : "";
+    if (!prefix.isEmpty()) {
+      var rest = request.uri().substring(RequestPath.endOfPrefix(path, prefix));
+      request.setUri(rest.startsWith("/") ? rest : "/" + rest);
+    }
+    if (!rule.route.getBasicAuthSecret().isEmpty()) {
+      request.headers().remove(HttpHeaderNames.AUTHORIZATION);
+    }
+    if (rule.cookie != null) {
+      preferredTask = rule.cookie.task(request.headers());
+    }
+    from.write(request.headers(), client, authority, prefix);
+    return new RequestDecision.Forward<>(this);
+  }
+
+  RequestDecision.Answer<T> answer(HttpResponseStatus status) {
+    var response = ErrorPages.error(status, request);
+    if (status.equals(HttpResponseStatus.UNAUTHORIZED)) {
+      var realm = authority.host() + rule.route.getPath().replace("\"", "");
+      response
+          .headers()
+          .set("WWW-Authenticate", "Basic realm=\"" + realm + "\", charset=\"UTF-8\"");
+    } else if (status.equals(HttpResponseStatus.TOO_MANY_REQUESTS)) {
+      // Every rate admits at least one request a second.
+      response.headers().set("Retry-After", "1");
+    }
+    return new RequestDecision.Answer<>(status, response, this);
+  }
+}

@@ -1,0 +1,99 @@
+package dev.skein.ingress.route;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// The routes of one host. One thread changes them while others read.
+final class VirtualHost<T> {
+  /// By the [lenient][RequestPath#lenient] form of their paths, the newest first. Two services may
+  /// have one route for a moment.
+  private final Map<String, List<CompiledRoute<T>>> byPath = new ConcurrentHashMap<>();
+
+  private volatile CompiledRoute<T> sample;
+
+  /// No key is longer.
+  private volatile int longest;
+
+  VirtualHost(CompiledRoute<T> first) {
+    sample = first;
+    add(first);
+  }
+
+  /// One of the routes, for the settings of TLS, which they share.
+  CompiledRoute<T> sample() {
+    return sample;
+  }
+
+  void add(CompiledRoute<T> rule) {
+    var key = key(rule);
+    longest = Math.max(longest, key.length());
+    byPath.merge(
+        key, List.of(rule), (old, added) -> Stream.concat(added.stream(), old.stream()).toList());
+    sample = rule;
+  }
+
+  /// Returns whether a route is left.
+  boolean remove(CompiledRoute<T> rule) {
+    byPath.computeIfPresent(
+        key(rule),
+        (_, old) -> {
+          var kept = old.stream().filter(each -> each != rule).toList();
+          return kept.isEmpty() ? null : kept;
+        });
+    if (byPath.isEmpty()) {
+      return false;
+    }
+    if (sample == rule) {
+      sample = byPath.values().iterator().next().getFirst();
+    }
+    if (byPath.size() == 1 && byPath.containsKey("")) {
+      longest = 0;
+    }
+    return true;
+  }
+
+  private static String key(CompiledRoute<?> rule) {
+    var path = rule.route.getPath();
+    return Objects.requireNonNullElse(RequestPath.lenient(path), path);
+  }
+
+  /// The route with the longest prefix of the path.
+  ///
+  /// @throws AmbiguousPath if a replica might find the path outside that prefix, or below the
+  ///     longer prefix of a guarded route
+  @Nullable CompiledRoute<T> match(String path) throws AmbiguousPath {
+    int limit = longest;
+    // Where the path decides nothing, it is the replica's business alone.
+    var form = limit == 0 ? "" : RequestPath.lenient(path);
+    if (form == null) {
+      throw new AmbiguousPath();
+    }
+    int end = form.length() <= limit ? form.length() : form.lastIndexOf('/', limit);
+    for (; end >= 0; end = form.lastIndexOf('/', end - 1)) {
+      boolean guarded = false;
+      for (var rule : byPath.getOrDefault(form.substring(0, end), List.of())) {
+        if (RequestPath.endOfPrefix(path, rule.route.getPath()) >= 0) {
+          return rule;
+        }
+        guarded |= rule.isGuarded();
+      }
+      if (guarded) {
+        throw new AmbiguousPath();
+      }
+    }
+    return null;
+  }
+
+  /// Servers disagree about where a path leads.
+  static final class AmbiguousPath extends Exception {
+    private static final long serialVersionUID = 1;
+
+    AmbiguousPath() {
+      super(null, null, false, false);
+    }
+  }
+}

@@ -1,5 +1,0 @@
-/// Orders and renews the certificates of routes by ACME (RFC 8555), with the challenge HTTP-01.
-@NullMarked
-package dev.skein.manager.duty.acme;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The leader keeps a certificate for each host and each secret that routes name.
-@NullMarked
-package dev.skein.manager.duty.certificate;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,86 @@
+package dev.skein.manager.route.acme;
+
+import dev.skein.model.NumericAddress;
+import dev.skein.model.Routes;
+import dev.skein.model.UserText;
+import dev.skein.state.ClusterState;
+import java.util.Objects;
+import java.util.regex.Pattern;
+
+/// Tells the operator why the CA gave no certificate.
+final class AcmeErrorText {
+  static final String PACED =
+      "the host waits for its turn, because CAs take only 300 new orders in 3 hours";
+
+  static final String UNAVAILABLE = "the CA is unreachable or out of order";
+
+  private static final int DETAIL_CHARS_MAX = 400;
+  private static final int ADDRESSES_SHOWN = 3;
+
+  /// The address that was tried, as Pebble and as Let's Encrypt tell it.
+  private static final Pattern TRIED =
+      Pattern.compile("(?<=dial tcp \\[?)[\\da-f.:]+(?=]?:\\d+: )|\\S+(?=: (Fetching|Invalid) )");
+
+  private AcmeErrorText() {}
+
+  static String words(AcmeFailure failure, ClusterState state) {
+    var detail = failure.detail;
+    if (detail.codePointCount(0, detail.length()) > DETAIL_CHARS_MAX) {
+      detail = detail.substring(0, detail.offsetByCodePoints(0, DETAIL_CHARS_MAX)) + "...";
+    }
+    var cause =
+        switch (failure.kind) {
+          case UNAVAILABLE -> UNAVAILABLE;
+          case UNTRUSTED ->
+              "the certificate of the CA's server is not trusted; give a private CA's root with"
+                  + " --acme-ca-root";
+          case RATE_LIMITED -> "a rate limit of the CA is reached";
+          case NO_ACCOUNT -> "the CA does not know the account any more, so a new one is made";
+          case NO_ORDER -> "the order has expired or vanished, so a new one is placed";
+          case REFUSED, INVALID -> refusal(failure, detail, state);
+        };
+    return cause + " (" + UserText.oneLine(detail) + ")";
+  }
+
+  private static String refusal(AcmeFailure failure, String detail, ClusterState state) {
+    var checked = failure.kind == AcmeFailure.Kind.INVALID;
+    return switch (failure.type) {
+      case "caa" -> "a CAA record in the DNS forbids this CA to issue for the name";
+      case "rejectedIdentifier", "unsupportedIdentifier" -> "the CA refused the name";
+      case "invalidContact", "unsupportedContact", "invalidEmail" ->
+          "the CA refused the account's e-mail address; change it with --acme-email";
+      case "externalAccountRequired" ->
+          "the CA refused the account: it needs an external account binding, which Skein lacks";
+      case "dns", "connection", "tls", "incorrectResponse" -> check(failure, detail, state);
+      case "unauthorized", "userActionRequired" ->
+          checked ? check(failure, detail, state) : "the CA refused the account";
+      default -> checked ? "the order failed" : "the CA refused the request";
+    };
+  }
+
+  private static String check(AcmeFailure failure, String detail, ClusterState state) {
+    var nodes =
+        state.nodes().values().stream().map(node -> node.getStatus().getAddr()).distinct().toList();
+    var ours =
+        String.join(", ", nodes.subList(0, Math.min(nodes.size(), ADDRESSES_SHOWN)))
+            + (nodes.size() > ADDRESSES_SHOWN ? ", ..." : "");
+    var silent = failure.type.equals("connection");
+    if (failure.type.equals("dns") || (silent && detail.contains("resolv"))) {
+      return "the name has no address in the DNS; point it at a node (" + ours + ")";
+    }
+    var port = Routes.httpPort(Objects.requireNonNull(state.cluster()).getSpec().getRouting());
+    var door = port == Routes.HTTP_PORT ? "port 80" : "port 80, which must lead to " + port + ",";
+    var seen =
+        silent ? door + " is closed" : "another server answers on " + door.replaceAll(",$", "");
+    var found = TRIED.matcher(detail);
+    var text = found.find() ? found.group() : "";
+    var tried = NumericAddress.parse(text);
+    if (tried.isEmpty()) {
+      return silent ? seen : "the name points elsewhere, or " + seen;
+    }
+    return nodes.stream().map(NumericAddress::parse).anyMatch(tried::equals)
+        ? "the name points at the node %s, but %s".formatted(text, seen)
+        : "the name points elsewhere, at %s, which no node advertises (%s), and there %s"
+            .formatted(text, ours, seen);
+  }
+}

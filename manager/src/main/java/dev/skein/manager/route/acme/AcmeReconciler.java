@@ -1,0 +1,159 @@
+package dev.skein.manager.route.acme;
+
+import dev.skein.manager.duty.ThreadDuty;
+import dev.skein.model.Proxies;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AcmeConfig;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoreException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Runs the [AcmeOrderSteps] that the [AcmeSchedule] finds due, a few at once. An order that waits
+/// for the CA has no thread.
+public final class AcmeReconciler extends ThreadDuty {
+  private static final Logger LOG = LoggerFactory.getLogger(AcmeReconciler.class);
+  private static final int AT_ONCE = 4;
+  private static final Instant RUNNING = Instant.MAX;
+
+  /// Changes within this time share one pass over all certificates.
+  private static final Duration GATHER = Duration.ofMillis(25);
+
+  private final ClusterStore store;
+  private final Confirmations nodes;
+  private final Proxies proxies;
+  private final InstantSource clock;
+
+  /// What the nodes that serve routes have applied.
+  public interface Confirmations {
+    /// Waits until the connected ones serve the state at `index`; returns those that don't in time.
+    List<String> await(long index, Duration patience) throws InterruptedException;
+  }
+
+  public AcmeReconciler(
+      ClusterStore store, Confirmations nodes, Proxies proxies, InstantSource clock) {
+    super("acme");
+    this.store = store;
+    this.nodes = nodes;
+    this.proxies = proxies;
+    this.clock = clock;
+  }
+
+  @Override
+  protected void run() throws InterruptedException {
+    new Leadership().work();
+  }
+
+  private final class Leadership {
+    private final Thread thread = Thread.currentThread();
+    private final ExecutorService workers = Executors.newVirtualThreadPerTaskExecutor();
+    private final AcmeOrderSteps steps = new AcmeOrderSteps(store, this::server, nodes, clock);
+    private final Map<String, Instant> held = new ConcurrentHashMap<>();
+    private final AtomicBoolean stepEnded = new AtomicBoolean();
+    private String settings = "";
+    private @Nullable AcmeClient client;
+
+    void work() throws InterruptedException {
+      var seen = ClusterState.empty();
+      Instant next = null;
+      try (var watch = store.watch(() -> LockSupport.unpark(thread))) {
+        while (!thread.isInterrupted()) {
+          if (watch.poll() != null) {
+            continue;
+          }
+          var state = store.state();
+          var now = clock.instant();
+          if (stepEnded.getAndSet(false) || differ(seen, state)) {
+            next = Times.earlier(next, now.plus(GATHER));
+          }
+          if (next != null && !now.isBefore(next)) {
+            next = startDue(state, now);
+          } else if (next == null) {
+            LockSupport.park();
+          } else {
+            // The machine's clock may jump.
+            var wake = next.isBefore(now.plusSeconds(60)) ? next : now.plusSeconds(60);
+            pause(Duration.between(now, wake));
+          }
+          seen = state;
+        }
+      } finally {
+        workers.shutdownNow();
+        closeClient();
+      }
+    }
+
+    @SuppressWarnings("ReferenceEquality") // A table stays the same instance until it changes.
+    private static boolean differ(ClusterState a, ClusterState b) {
+      return a.objects(Kinds.CERTIFICATE) != b.objects(Kinds.CERTIFICATE)
+          || a.objects(Kinds.CLUSTER) != b.objects(Kinds.CLUSTER);
+    }
+
+    /// Returns when more is due; null for never.
+    private @Nullable Instant startDue(ClusterState state, Instant now) {
+      var schedule = AcmeSchedule.of(state, now);
+      var free = AT_ONCE - Collections.frequency(held.values(), RUNNING);
+      if (schedule == null || free == 0) {
+        return null;
+      }
+      var changed = !schedule.settings().equals(settings);
+      settings = schedule.settings();
+      held.values().removeIf(until -> until.isBefore(changed ? RUNNING : now));
+      var due = schedule.due(held);
+      for (var id : due.ids().subList(0, Math.min(free, due.ids().size()))) {
+        held.put(id, RUNNING);
+        workers.execute(() -> step(id));
+      }
+      return due.next();
+    }
+
+    private void step(String id) {
+      Instant again = null;
+      try {
+        again = steps.take(id);
+      } catch (AcmeFailure | ExecutionException | StoreException failed) {
+        // Holding the place keeps thousands of hosts from flooding a CA in trouble, and the log.
+        pause(Duration.ofSeconds(1));
+      } catch (InterruptedException ended) {
+        Thread.currentThread().interrupt();
+      } catch (RuntimeException | LinkageError e) {
+        LOG.error("a step of the order for certificate {} failed", id, e);
+        again = clock.instant().plusSeconds(60);
+      } finally {
+        held.put(id, Objects.requireNonNullElse(again, Instant.MIN));
+        stepEnded.set(true);
+        LockSupport.unpark(thread);
+      }
+    }
+
+    private synchronized AcmeServer server(AcmeConfig config) {
+      if (client == null || !client.config.equals(config)) {
+        closeClient();
+        client = new AcmeClient(config, proxies);
+      }
+      return new Acme4jServer(client);
+    }
+
+    private synchronized void closeClient() {
+      if (client != null) {
+        client.close();
+      }
+    }
+  }
+}

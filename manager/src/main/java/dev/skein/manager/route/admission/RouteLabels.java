@@ -1,0 +1,51 @@
+package dev.skein.manager.route.admission;
+
+import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.LabelRoutes;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.ServiceSpec;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Makes routes of the labels `skein.route` and `skein.route.NAME`, for clients that know no
+/// routes.
+public final class RouteLabels {
+  private RouteLabels() {}
+
+  /// The spec with the routes of its labels, and with the ports for all its routes. A label that
+  /// made no route when it was set stays a mere label until it changes.
+  ///
+  /// @param level the cluster's feature level
+  /// @param before the default instance for a new service
+  public static ServiceSpec applied(
+      int level, ServiceSpec before, ServiceSpec spec, List<String> warnings) throws Rejection {
+    var routes = new ArrayList<>(spec.getRoutesList());
+    routes.removeIf(Route::getFromLabel);
+    var keys = spec.getLabelsMap().keySet().stream().filter(LabelRoutes::isKey).sorted().toList();
+    for (var key : keys) {
+      var text = spec.getLabelsOrThrow(key);
+      var name = "label " + UserText.oneLine(key);
+      if (level < Feature.FEATURE_MACHINES_VALUE) {
+        warnings.add(name + " makes no route: update skein on all managers, then set it again");
+      } else if (text.equals(before.getLabelsMap().get(key))
+          && !LabelRoutes.makesOneOf(before.getRoutesList(), text)) {
+        warnings.add(name + " makes no route: if it should, remove it and add it again");
+      } else {
+        Rejection.validate(name, () -> routes.add(LabelRoutes.route(text)));
+      }
+    }
+    return RoutePorts.assigned(before, spec.toBuilder().clearRoutes().addAllRoutes(routes).build());
+  }
+
+  /// As [#applied], for a spec that admission has yet to judge.
+  public static ServiceSpec expected(int level, ServiceSpec before, ServiceSpec spec) {
+    try {
+      return applied(level, before, spec, new ArrayList<>());
+    } catch (Rejection wrongLabel) {
+      return spec;
+    }
+  }
+}

@@ -1,0 +1,174 @@
+package dev.skein.manager.route.admission;
+
+import static dev.skein.manager.rpc.Rejection.exhausted;
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.mutation.DurationRules;
+import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.route.state.ApiPortSettings;
+import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.LabelRoutes;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Mode;
+import dev.skein.model.RouteCheck;
+import dev.skein.model.Routes;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Limits;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Validates the routes of a service.
+public final class RouteRules {
+  private static final int NODES_SHOWN = 10;
+
+  private RouteRules() {}
+
+  /// The rules that need no cluster.
+  public static void check(ServiceSpec spec) throws Rejection {
+    SpecLimits.checkCount(spec.getRoutesCount(), "routes", SpecLimits.ROUTES);
+    var addresses = new HashMap<String, Route>();
+    for (var route : spec.getRoutesList()) {
+      if (Mode.of(spec).isJob()) {
+        throw invalid("jobs have no routes: %s has no replicas that serve", spec.getName());
+      }
+      var address = UserText.oneLine(Routes.address(route));
+      Rejection.validate("route " + address, () -> RouteCheck.check(route));
+      DurationRules.check("route " + address + ": response-timeout", route.getResponseTimeout());
+      DurationRules.check("route " + address + ": idle-timeout", route.getIdleTimeout());
+      if (addresses.put(address, route) != null) {
+        throw invalid(
+            "route %s is given twice%s", address, route.getFromLabel() ? ", once by a label" : "");
+      }
+    }
+    for (var route : spec.getRoutesList()) {
+      var disagreement = ClusterRoutes.disagreement(route, spec);
+      if (disagreement != null) {
+        throw invalid("%s", disagreement);
+      }
+    }
+    SpecLimits.checkCount(
+        spec.getEndpointSpec().getPortsCount() + spec.getEndpointSpec().getRoutePortsCount(),
+        "published ports and ports of routes",
+        SpecLimits.PORTS);
+  }
+
+  /// Checks the service's routes and published ports against those of the others.
+  public static void check(ClusterState state, String id, ServiceSpec spec) throws Rejection {
+    var config = ClusterRoutes.config(state);
+    for (var port : spec.getEndpointSpec().getPortsList()) {
+      var api = ApiPortSettings.settings(state);
+      if (ApiPortSettings.needs(api, port)
+          || (Routes.needs(config, port) && !api.getRoute().isEmpty())) {
+        throw invalid(
+            "port '%d' is already in use by the cluster's API: publish another one",
+            port.getPublishedPort());
+      }
+      var owner = Routes.needs(config, port) ? anyOwner(state, id, spec) : null;
+      if (owner != null) {
+        throw invalid(
+            "port '%d' is already in use by the routes of service '%s': publish another one, or"
+                + " give the service a route",
+            port.getPublishedPort(), owner);
+      }
+    }
+    if (spec.getRoutesCount() == 0) {
+      return;
+    }
+    for (var route : spec.getRoutesList()) {
+      var rival = ClusterRoutes.rival(state, id, route);
+      if (rival != null) {
+        throw invalid("%s", rival);
+      }
+    }
+    var others = ClusterRoutes.ownerIds(state).stream().filter(each -> !each.equals(id)).count();
+    if (others + spec.getRoutesCount() > Limits.ROUTES) {
+      throw exhausted("the cluster may have %d routes: remove some first", Limits.ROUTES);
+    }
+    var publisher = others == 0 ? ClusterRoutes.publisher(state, config, id) : null;
+    if (publisher != null) {
+      throw invalid(
+          "%s: free it, or give routes other ports with \"skein swarm update --http-port N"
+              + " --https-port N\"",
+          publisher);
+    }
+  }
+
+  /// The name of a service that has routes once this one has its spec; null if there is none.
+  private static @Nullable String anyOwner(ClusterState state, String id, ServiceSpec spec) {
+    return ClusterRoutes.ownerIds(state).stream()
+        .filter(each -> !each.equals(id))
+        .findFirst()
+        .map(state::service)
+        .map(service -> service.getSpec().getName())
+        .orElse(spec.getRoutesCount() > 0 ? spec.getName() : null);
+  }
+
+  public static List<String> warnings(
+      ClusterState state, ServiceSpec spec, boolean isOnHostNetwork) {
+    var warnings = new ArrayList<String>();
+    spec.getLabelsMap().keySet().stream()
+        .filter(key -> LetterCase.lower(key).startsWith("skein.rout") && !LabelRoutes.isKey(key))
+        .sorted()
+        .forEach(
+            key ->
+                warnings.add(
+                    "the label %s makes no route: name it skein.route or skein.route.NAME"
+                        .formatted(UserText.oneLine(key))));
+    if (spec.getTaskTemplate().getContainerSpec().getLabelsMap().keySet().stream()
+        .anyMatch(LabelRoutes::isKey)) {
+      warnings.add(
+          "a container's label makes no route: give skein.route to the service, with --label or"
+              + " under deploy.labels");
+    }
+    if (spec.getRoutesCount() == 0) {
+      return warnings;
+    }
+    if (isOnHostNetwork
+        && spec.getRoutesList().stream()
+            .anyMatch(each -> each.getAllowCount() > 0 || !each.getBasicAuthSecret().isEmpty())) {
+      warnings.add(
+          "tasks on the network host can be reached past a route's allow and basic-auth: use"
+              + " another --network, or close their ports with a firewall");
+    }
+    var config = ClusterRoutes.config(state);
+    spec.getRoutesList().stream()
+        .filter(route -> Routes.tls(route) == RouteTls.ROUTE_TLS_ACME)
+        .filter(_ -> !config.getAcme().getAgreeTerms())
+        .findFirst()
+        .ifPresent(
+            route ->
+                warnings.add(
+                    "%s gets no certificate that browsers trust until you agree to the CA's terms: run \"skein swarm update --acme-agree-terms --acme-email ADDRESS\""
+                        .formatted(route.getHost())));
+    var chosen =
+        state.nodes().values().stream()
+            .filter(node -> ClusterRoutes.isChosen(state, node))
+            .toList();
+    if (chosen.isEmpty() && !config.getNodeLabel().isEmpty()) {
+      warnings.add(
+          "no node serves routes: run \"skein node update --label-add %s NODE\""
+              .formatted(config.getNodeLabel()));
+    }
+    // Managers learn a node's platform and level when it first connects.
+    var old =
+        chosen.stream()
+            .filter(node -> node.getDescription().hasPlatform())
+            .filter(node -> !ClusterRoutes.serves(state, node))
+            .map(NodeNames::of)
+            .limit(NODES_SHOWN)
+            .toList();
+    if (!old.isEmpty()) {
+      warnings.add(
+          "some nodes are too old to serve routes: update skein on " + String.join(", ", old));
+    }
+    return warnings;
+  }
+}

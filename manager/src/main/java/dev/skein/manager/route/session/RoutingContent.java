@@ -1,0 +1,210 @@
+package dev.skein.manager.route.session;
+
+import dev.skein.manager.member.ca.CertificateFile;
+import dev.skein.manager.route.state.ApiPortSettings;
+import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.route.state.RouteReferences;
+import dev.skein.model.Routes;
+import dev.skein.proto.v1.Certificate;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.IssuedCertificate;
+import dev.skein.proto.v1.PasswordFile;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.proto.v1.RoutingConfig;
+import dev.skein.proto.v1.RoutingUpdate;
+import dev.skein.proto.v1.ServedCertificate;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// What every serving node holds: the settings, and the certificates and password files that routes
+/// use. A commit costs only what it changes. Not thread-safe.
+final class RoutingContent {
+
+  /// The entries of one kind, with the number of routes that use each name.
+  private static final class Used<E> {
+    private final Map<String, Integer> uses = new HashMap<>();
+    private final Map<String, E> entries = new TreeMap<>();
+    private final Set<String> changed = new TreeSet<>();
+    private final Set<String> unused = new TreeSet<>();
+
+    void count(@Nullable String name, int more) {
+      if (name == null || name.isEmpty()) {
+        return;
+      }
+      if (uses.merge(name, more, Integer::sum) == 0) {
+        uses.remove(name);
+        unused.add(name);
+      } else {
+        unused.remove(name);
+      }
+    }
+
+    void put(String name, E entry) {
+      if (uses.containsKey(name) && !entry.equals(entries.put(name, entry))) {
+        changed.add(name);
+      }
+    }
+
+    List<E> takeChanged() {
+      var taken = changed.stream().map(entries::get).toList();
+      changed.clear();
+      return taken;
+    }
+
+    List<String> takeUnused() {
+      var taken = List.copyOf(unused);
+      taken.forEach(entries::remove);
+      unused.clear();
+      return taken;
+    }
+  }
+
+  private final Used<ServedCertificate> certificates = new Used<>();
+  private final Used<PasswordFile> passwords = new Used<>();
+  private RoutingConfig config;
+
+  RoutingContent(ClusterState state) {
+    config = config(state);
+    RouteReferences.all(state).forEach(route -> use(state, route, null));
+    certificates.changed.clear();
+    passwords.changed.clear();
+  }
+
+  private static RoutingConfig config(ClusterState state) {
+    var config = ClusterRoutes.config(state);
+    return config.toBuilder()
+        .clearAcme()
+        .setHttpPort(Routes.httpPort(config))
+        .setHttpsPort(Routes.httpsPort(config))
+        .build();
+  }
+
+  /// Follows a commit, and returns what is new or changed.
+  List<RoutingUpdate> committed(Commit commit) {
+    var state = commit.after();
+    var update = new RoutingUpdateBuilder();
+    var formerNames = new HashMap<String, @Nullable String>();
+    var added = new ArrayList<Route>();
+    for (var change : commit.changes()) {
+      if (!RouteReferences.of(change.before()).equals(RouteReferences.of(change.after()))) {
+        for (var route : RouteReferences.of(change.before())) {
+          formerNames.put(route.getHost(), Routes.certificateName(route));
+          count(route, -1);
+        }
+        added.addAll(RouteReferences.of(change.after()));
+      }
+      if (change.object() instanceof Certificate certificate) {
+        refreshCertificate(state, certificate.getSpec().getName());
+      } else if (change.is(Kinds.SECRET) && change.object() instanceof Config secret) {
+        refreshPasswords(state, secret.getSpec().getName());
+      } else if (change.is(Kinds.CLUSTER) && !config.equals(config(state))) {
+        config = config(state);
+        update.room(0).setConfig(config);
+      }
+    }
+    added.forEach(route -> use(state, route, formerNames.get(route.getHost())));
+    return write(update, certificates.takeChanged(), passwords.takeChanged());
+  }
+
+  private void count(Route route, int more) {
+    certificates.count(Routes.certificateName(route), more);
+    passwords.count(route.getBasicAuthSecret(), more);
+  }
+
+  /// @param formerName of the certificate that the route's host had until this commit
+  private void use(ClusterState state, Route route, @Nullable String formerName) {
+    count(route, 1);
+    refreshPasswords(state, route.getBasicAuthSecret());
+    var name = Routes.certificateName(route);
+    if (name == null) {
+      return;
+    }
+    refreshCertificate(state, name);
+    var former = formerName == null ? null : certificates.entries.get(formerName);
+    if (former != null && !certificates.entries.containsKey(name)) {
+      certificates.put(name, standIn(state, route, former).setName(name).build());
+    }
+  }
+
+  /// Serves a host whose source changes until the leader has stored its new certificate.
+  private static ServedCertificate.Builder standIn(
+      ClusterState state, Route route, ServedCertificate former) {
+    var secret = state.byName(Kinds.SECRET, route.getCertificateSecret());
+    try {
+      return secret == null
+          ? former.toBuilder()
+          : served(
+              CertificateFile.read(secret.getSpec().getData())
+                  .issued(RouteTls.ROUTE_TLS_SECRET, ""));
+    } catch (IllegalArgumentException unusable) {
+      return former.toBuilder();
+    }
+  }
+
+  private static ServedCertificate.Builder served(IssuedCertificate issued) {
+    return ServedCertificate.newBuilder().setChain(issued.getChain()).setKey(issued.getKey());
+  }
+
+  private void refreshCertificate(ClusterState state, String name) {
+    var certificate = state.byName(Kinds.CERTIFICATE, name);
+    if (certificate != null) {
+      var served = served(certificate.getIssued()).setName(name);
+      if (name.equals(ApiPortSettings.settings(state).getRoute())) {
+        // Only managers end its TLS. The nodes answer its challenges.
+        served.clearChain().clearKey();
+      }
+      if (certificate.getSpec().getSource() == RouteTls.ROUTE_TLS_ACME) {
+        var order = certificate.getOrder();
+        served.setToken(order.getToken()).setKeyAuthorization(order.getKeyAuthorization());
+      }
+      certificates.put(name, served.build());
+    }
+  }
+
+  private void refreshPasswords(ClusterState state, String name) {
+    var secret = state.byName(Kinds.SECRET, name);
+    if (secret != null) {
+      passwords.put(
+          name,
+          PasswordFile.newBuilder().setName(name).setData(secret.getSpec().getData()).build());
+    }
+  }
+
+  /// All of it, for a node that begins to serve.
+  List<RoutingUpdate> complete() {
+    var update = new RoutingUpdateBuilder();
+    update.room(0).setComplete(true).setConfig(config);
+    return write(update, certificates.entries.values(), passwords.entries.values());
+  }
+
+  private static List<RoutingUpdate> write(
+      RoutingUpdateBuilder update,
+      Iterable<ServedCertificate> certificates,
+      Iterable<PasswordFile> files) {
+    certificates.forEach(each -> update.room(each.getSerializedSize()).addCertificates(each));
+    files.forEach(each -> update.room(each.getSerializedSize()).addPasswordFiles(each));
+    return update.finish();
+  }
+
+  /// Drops what no route uses, and returns the removals.
+  List<RoutingUpdate> dropUnused() {
+    var update = new RoutingUpdateBuilder();
+    certificates
+        .takeUnused()
+        .forEach(name -> update.room(name.length()).addRemovedCertificates(name));
+    passwords
+        .takeUnused()
+        .forEach(name -> update.room(name.length()).addRemovedPasswordFiles(name));
+    return update.finish();
+  }
+}

@@ -1,0 +1,151 @@
+package dev.skein.manager.route.state;
+
+import dev.skein.model.RouteText;
+import dev.skein.model.Routes;
+import dev.skein.model.Times;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.Certificate;
+import dev.skein.proto.v1.IssuedCertificate;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.time.temporal.ChronoUnit;
+import org.jspecify.annotations.Nullable;
+
+/// How it stands with the certificate of a route, in words for the operator.
+///
+/// @param issued from the source that the route asks for, so never an interim one
+/// @param brief for a column
+/// @param problem one line without a final period; empty if all is well
+public record CertificateStatus(
+    @Nullable IssuedCertificate issued, Health health, String brief, String problem) {
+  /// A certificate is near its end in the last quarter of its lifetime, but no earlier than this.
+  /// The alert `SkeinRouteCertificateExpiring` has the same rule.
+  private static final Duration NOTICE_MAX = Duration.ofDays(30);
+
+  /// The worst comes first.
+  public enum Health {
+    FAILED,
+    AT_RISK,
+    WELL
+  }
+
+  /// What keeps a certificate from being issued or replaced.
+  ///
+  /// @param isFault false if waiting is enough
+  private record Cause(boolean isFault, String brief, String words) {}
+
+  public static CertificateStatus of(ClusterState state, Route route, Instant now) {
+    var name = Routes.certificateName(route);
+    var tls = Routes.tls(route);
+    if (name == null) {
+      return new CertificateStatus(null, Health.WELL, RouteText.name(tls), "");
+    }
+    var certificate = state.byName(Kinds.CERTIFICATE, name);
+    certificate = certificate == null ? Certificate.getDefaultInstance() : certificate;
+    var cause = cause(state, route, certificate, now);
+    if (certificate.getIssued().getSource() == tls) {
+      return present(route, certificate, cause, now);
+    }
+    return new CertificateStatus(
+        null,
+        cause.isFault() ? Health.FAILED : Health.AT_RISK,
+        cause.brief(),
+        "%s has no certificate%s: %s"
+            .formatted(
+                route.getHost(),
+                tls == RouteTls.ROUTE_TLS_ACME ? " from the CA" : "",
+                cause.words()));
+  }
+
+  private static CertificateStatus present(
+      Route route, Certificate certificate, Cause cause, Instant now) {
+    var issued = certificate.getIssued();
+    var end = Times.instant(issued.getNotAfter());
+    var source =
+        issued.getSource() == RouteTls.ROUTE_TLS_SECRET
+            ? "secret " + route.getCertificateSecret()
+            : RouteText.name(issued.getSource());
+    var day = LocalDate.ofInstant(end, ZoneOffset.UTC);
+    var subject = "the certificate of " + route.getHost();
+    if (now.isAfter(end)) {
+      return new CertificateStatus(
+          issued,
+          Health.FAILED,
+          source + ", expired " + day,
+          "%s expired at %s: %s".formatted(subject, end, cause.words()));
+    }
+    var brief = source + ", until " + day;
+    var isOverdue = cause.isFault() && isDue(certificate, now);
+    if (!isOverdue && !isNearItsEnd(issued, now)) {
+      return new CertificateStatus(issued, Health.WELL, brief, "");
+    }
+    return new CertificateStatus(
+        issued,
+        Health.AT_RISK,
+        brief + (isOverdue ? ", renewal overdue" : ", ends soon"),
+        "%s %sexpires at %s: %s"
+            .formatted(subject, isOverdue ? "is not renewed and " : "", end, cause.words()));
+  }
+
+  /// A change of the ACME directory makes a certificate due at once.
+  private static boolean isDue(Certificate certificate, Instant now) {
+    var issued = certificate.getIssued();
+    var directory = certificate.getOrder().getDirectory();
+    return issued.getSource() == RouteTls.ROUTE_TLS_ACME
+        && (!now.isBefore(Times.instant(issued.getRenewAt()))
+            || (!directory.isEmpty() && !directory.equals(issued.getOrigin())));
+  }
+
+  private static boolean isNearItsEnd(IssuedCertificate issued, Instant now) {
+    var end = Times.instant(issued.getNotAfter());
+    var left = now.until(end);
+    return left.compareTo(NOTICE_MAX) < 0
+        && left.multipliedBy(4).compareTo(Times.instant(issued.getNotBefore()).until(end)) < 0;
+  }
+
+  private static Cause cause(
+      ClusterState state, Route route, Certificate certificate, Instant now) {
+    var secret = route.getCertificateSecret();
+    return switch (Routes.tls(route)) {
+      case ROUTE_TLS_ACME -> atTheCa(state, certificate, now);
+      case ROUTE_TLS_SECRET ->
+          new Cause(
+              certificate.hasIssued() || state.byName(Kinds.SECRET, secret) == null,
+              "waits for secret " + secret,
+              "store a valid chain with its key: \"skein secret update %s FILE\""
+                  .formatted(secret));
+      default -> new Cause(false, "waits for the leader", "the leader has yet to issue one");
+    };
+  }
+
+  private static Cause atTheCa(ClusterState state, Certificate certificate, Instant now) {
+    if (!ClusterRoutes.config(state).getAcme().getAgreeTerms()) {
+      return new Cause(
+          true,
+          "waits for --acme-agree-terms",
+          "the CA's terms are not agreed to; run \"skein swarm update --acme-agree-terms"
+              + " --acme-email ADDRESS\"");
+    }
+    if (state.nodes().values().stream().noneMatch(node -> ClusterRoutes.serves(state, node))) {
+      return new Cause(
+          true, "waits for a serving node", "no node serves routes, so none can answer the CA");
+    }
+    var order = certificate.getOrder();
+    if (order.getProblem().isEmpty()) {
+      return new Cause(false, "waits for the CA", "the order is under way");
+    }
+    var problem = UserText.oneLine(order.getProblem());
+    if (order.getFailures() == 0) {
+      return new Cause(false, "waits for its turn", problem);
+    }
+    var next = Times.instant(order.getNextAttemptAt());
+    var when = next.isAfter(now) ? "at " + next.truncatedTo(ChronoUnit.SECONDS) : "due now";
+    return new Cause(true, "order failed, waits to retry", problem + "; the next try is " + when);
+  }
+}

@@ -1,0 +1,141 @@
+package dev.skein.manager.route.state;
+
+import dev.skein.model.ApiToken;
+import dev.skein.model.Features;
+import dev.skein.model.RouteText;
+import dev.skein.model.Routes;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.proto.v1.RoutingConfig;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.state.Claims;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// The routes of a cluster, and the nodes that serve them. A service being removed has no routes.
+public final class ClusterRoutes {
+  private ClusterRoutes() {}
+
+  /// A route with the service that has it.
+  public record Entry(Service service, Route route) {}
+
+  public static List<Entry> all(ClusterState state) {
+    var all = new ArrayList<Entry>();
+    for (var id : new LinkedHashSet<>(ownerIds(state))) {
+      var service = Objects.requireNonNull(state.service(id));
+      service.getSpec().getRoutesList().forEach(route -> all.add(new Entry(service, route)));
+    }
+    return all;
+  }
+
+  public static boolean isEmpty(ClusterState state) {
+    return ApiPortSettings.settings(state).getRoute().isEmpty()
+        && !state.claims().valuesWithPrefix(Claims.ROUTES).iterator().hasNext();
+  }
+
+  /// The ids of the routes' services, one for each route.
+  public static Collection<String> ownerIds(ClusterState state) {
+    return state.claims().valuesWithPrefix(Claims.ROUTES);
+  }
+
+  public static RoutingConfig config(ClusterState state) {
+    var cluster = state.cluster();
+    return cluster == null ? RoutingConfig.getDefaultInstance() : cluster.getSpec().getRouting();
+  }
+
+  /// Whether the node serves routes, and so gets their keys.
+  public static boolean serves(ClusterState state, Node node) {
+    return Features.level(node) >= Feature.FEATURE_MACHINES_VALUE && isChosen(state, node);
+  }
+
+  /// Whether the node has the label for serving routes. Only managers set such labels.
+  public static boolean isChosen(ClusterState state, Node node) {
+    return isChosen(config(state), node);
+  }
+
+  public static boolean isChosen(RoutingConfig config, Node node) {
+    var wanted = config.getNodeLabel().split("=", 2);
+    var value = node.getSpec().getLabelsMap().get(wanted[0]);
+    return wanted[0].isEmpty()
+        || (value != null && (wanted.length == 1 || value.equals(wanted[1])));
+  }
+
+  /// Describes the service that has the route, or serves its host with other TLS; null if none
+  /// does.
+  public static @Nullable String rival(ClusterState state, String serviceId, Route route) {
+    if (route.getHost().equals(ApiPortSettings.settings(state).getRoute())
+        || route.getHost().equals(ApiToken.SERVER_NAME)) {
+      return "host %s is already in use by the cluster's api-route".formatted(route.getHost());
+    }
+    var ownerId = state.claims().get(Claims.route(route.getHost(), route.getPath()));
+    var owner = ownerId == null || ownerId.equals(serviceId) ? null : state.service(ownerId);
+    if (owner != null) {
+      return "route %s is already in use by service '%s' (%s)"
+          .formatted(Routes.address(route), owner.getSpec().getName(), owner.getId());
+    }
+    // The routes of a host agree, so one of them speaks for all.
+    var other =
+        state.claims().valuesWithPrefix(Claims.route(route.getHost(), "")).stream()
+            .filter(id -> !id.equals(serviceId))
+            .findFirst()
+            .map(state::service)
+            .orElse(null);
+    return other == null ? null : disagreement(route, other.getSpec());
+  }
+
+  /// Why the route can't share its host with the routes of a spec; null if it can.
+  public static @Nullable String disagreement(Route route, ServiceSpec spec) {
+    for (var other : spec.getRoutesList()) {
+      if (other.getHost().equals(route.getHost()) && !tls(other).equals(tls(route))) {
+        return "route %s has %s, but route %s of service '%s' has %s, and all routes of a host must agree"
+            .formatted(
+                Routes.address(route),
+                tls(route),
+                Routes.address(other),
+                spec.getName(),
+                tls(other));
+      }
+    }
+    return null;
+  }
+
+  private static String tls(Route route) {
+    return route.getTls() == RouteTls.ROUTE_TLS_SECRET
+        ? "certificate=" + route.getCertificateSecret()
+        : "tls=" + RouteText.name(Routes.tls(route));
+  }
+
+  /// Describes another service that publishes a port that routes need; null if there is none.
+  public static @Nullable String publisher(
+      ClusterState state, RoutingConfig config, String serviceId) {
+    for (var other : state.services().values()) {
+      if (other.getPendingDelete() || other.getId().equals(serviceId)) {
+        continue;
+      }
+      var ports = new ArrayList<>(other.getSpec().getEndpointSpec().getPortsList());
+      ports.addAll(other.getEndpoint().getPortsList());
+      for (var port : ports) {
+        if (Routes.needs(config, port)) {
+          return "routes need port %d, which is already in use by service '%s' (%s)"
+              .formatted(port.getPublishedPort(), other.getSpec().getName(), other.getId());
+        }
+      }
+    }
+    return null;
+  }
+
+  /// What keeps a service from having the route now; null if nothing does.
+  public static @Nullable String obstacle(ClusterState state, String serviceId, Route route) {
+    return isEmpty(state)
+        ? publisher(state, config(state), serviceId)
+        : rival(state, serviceId, route);
+  }
+}

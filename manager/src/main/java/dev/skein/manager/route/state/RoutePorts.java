@@ -1,0 +1,82 @@
+package dev.skein.manager.route.state;
+
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.TaskContent;
+import dev.skein.model.Ports;
+import dev.skein.model.Routes;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.SpecRevision;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+
+/// The ports that tasks have for routes alone.
+public final class RoutePorts {
+  private RoutePorts() {}
+
+  /// The spec with its route ports. They stay as they are while the tasks can stay, so that
+  /// removing a route replaces no task.
+  public static ServiceSpec assigned(ServiceSpec before, ServiceSpec spec) {
+    var present = before.getEndpointSpec().getRoutePortsList();
+    var needed = needed(spec);
+    if (!present.isEmpty() && present.containsAll(needed)) {
+      var kept = with(spec, present);
+      if (!TaskContent.isNewRevision(before, kept)) {
+        return kept;
+      }
+    }
+    return with(spec, needed);
+  }
+
+  /// A port in host mode does not count: its task stops without waiting for the mesh.
+  private static List<Integer> needed(ServiceSpec spec) {
+    var needed = new LinkedHashSet<Integer>();
+    spec.getRoutesList().forEach(route -> needed.add(route.getTargetPort()));
+    for (var port : spec.getEndpointSpec().getPortsList()) {
+      if (!Endpoints.isHostMode(port) && Ports.protocol(port) == Protocol.PROTOCOL_TCP) {
+        needed.remove(port.getTargetPort());
+      }
+    }
+    return List.copyOf(needed);
+  }
+
+  private static ServiceSpec with(ServiceSpec spec, List<Integer> ports) {
+    if (ports.equals(spec.getEndpointSpec().getRoutePortsList())) {
+      return spec;
+    }
+    var changed = spec.toBuilder();
+    changed.getEndpointSpecBuilder().clearRoutePorts().addAllRoutePorts(ports);
+    return changed.build();
+  }
+
+  /// A route's port as a node is asked for it. The node closes a port with an address to all but
+  /// the members, so that no client gets past TLS and authentication.
+  public static PortConfig of(int target) {
+    return PortConfig.newBuilder()
+        .setName(Routes.PORT_NAME)
+        .setProtocol(Protocol.PROTOCOL_TCP)
+        .setPublishMode(PublishMode.PUBLISH_MODE_INGRESS)
+        .setTargetPort(target)
+        .setHostAddr("127.0.0.1")
+        .build();
+  }
+
+  /// By the present target ports of the service's routes, those that they had for an earlier
+  /// revision.
+  public static Map<Integer, Integer> formerTargets(Service service, SpecRevision revision) {
+    var byAddress = new HashMap<String, Integer>();
+    revision
+        .getRoutesList()
+        .forEach(old -> byAddress.put(Routes.address(old), old.getTargetPort()));
+    var former = new HashMap<Integer, Integer>();
+    for (var route : service.getSpec().getRoutesList()) {
+      former.computeIfAbsent(route.getTargetPort(), _ -> byAddress.get(Routes.address(route)));
+    }
+    return former;
+  }
+}

@@ -1,5 +1,0 @@
-/// What nodes are told for routes besides the mesh's table: settings, keys and password files.
-@NullMarked
-package dev.skein.manager.session.routing;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,255 @@
+package dev.skein.manager.route.query;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.query.ClusterMetrics;
+import dev.skein.manager.route.query.RouteProblems.Problem;
+import dev.skein.manager.route.state.CertificateStatus.Health;
+import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.metrics.Latency;
+import dev.skein.metrics.Metrics;
+import dev.skein.model.Features;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.Certificate;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteList;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.proto.v1.RoutingConfig;
+import dev.skein.proto.v1.Service;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.InMemoryStore;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class RouteProblemsTest {
+  private static final Instant NOW = Instant.parse("2027-01-01T00:00:00Z");
+  private static final String HOST = "shop.example.com";
+
+  private final InMemoryStore store = new InMemoryStore();
+
+  @BeforeEach
+  void aClusterOfOneNode() {
+    var node = Node.newBuilder().setId("n");
+    node.getDescriptionBuilder().setHostname("alpha").setFeatureLevel(Features.PROGRAM);
+    node.getStatusBuilder().setState(NodeState.NODE_STATE_READY);
+    commit(ChangeSets.create(node.build()));
+    commit(
+        ChangeSets.create(
+            Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM).build()));
+    configure(config -> config.getAcmeBuilder().setAgreeTerms(true));
+  }
+
+  private void commit(Change change) {
+    store.commit(ChangeSets.of(NOW, change));
+  }
+
+  private void configure(Consumer<RoutingConfig.Builder> edit) {
+    var cluster = requireNonNull(store.state().cluster()).toBuilder();
+    edit.accept(cluster.getSpecBuilder().getRoutingBuilder());
+    commit(ChangeSets.update(cluster.build()));
+  }
+
+  private void service(String name, List<Route> routes) {
+    var service = Service.newBuilder().setId(name).setSpecVersion(1);
+    service.getSpecBuilder().setName(name).addAllRoutes(routes);
+    commit(ChangeSets.create(service.build()));
+  }
+
+  private void route(RouteTls tls) {
+    var route = Route.newBuilder().setHost(HOST).setTls(tls).setCertificateSecret("own");
+    service("shop", List.of(route.build(), route.setPath("/api").build()));
+  }
+
+  private static Certificate.Builder issued(RouteTls wanted, RouteTls source, int days, int left) {
+    var certificate = Certificate.newBuilder().setId("cert");
+    certificate
+        .getSpecBuilder()
+        .setName(wanted == RouteTls.ROUTE_TLS_SECRET ? "secret:own" : HOST)
+        .setSource(wanted);
+    var end = NOW.plus(Duration.ofDays(left));
+    certificate
+        .getIssuedBuilder()
+        .setSource(source)
+        .setNotBefore(Times.timestamp(end.minus(Duration.ofDays(days))))
+        .setRenewAt(Times.timestamp(end.minus(Duration.ofDays(days / 3))))
+        .setNotAfter(Times.timestamp(end));
+    return certificate;
+  }
+
+  private static Certificate.Builder interim() {
+    return issued(RouteTls.ROUTE_TLS_ACME, RouteTls.ROUTE_TLS_INTERNAL, 90, 89);
+  }
+
+  private static Certificate.Builder failed(Certificate.Builder certificate, String problem) {
+    certificate
+        .getOrderBuilder()
+        .setFailures(1)
+        .setProblem(problem)
+        .setNextAttemptAt(Times.timestamp(NOW.plusMillis(60_500)));
+    return certificate;
+  }
+
+  private void store(Certificate.Builder certificate) {
+    commit(ChangeSets.create(Kinds.CERTIFICATE, certificate.build()));
+  }
+
+  private List<Problem> problems() {
+    var routes = ClusterRoutes.all(store.state()).stream().map(ClusterRoutes.Entry::route).toList();
+    return RouteProblems.of(store.state(), routes, NOW);
+  }
+
+  private String column() {
+    return RouteListing.pages(ReadScope.all(store.state()), NOW)
+        .getFirst()
+        .getRoutes(0)
+        .getCertificate();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          INTERNAL    |  90 | 84 | false | internal, until 2027-03-26               |
+          ACME        |  90 | 84 | true  | acme, until 2027-03-26                   |
+          ACME        |  90 | 29 | false | acme, until 2027-01-30                   |
+          ACME        |  90 | 29 | true  | acme, until 2027-01-30, renewal overdue  | AT_RISK
+          ACME        |  90 | 22 | false | acme, until 2027-01-23, ends soon        | AT_RISK
+          ACME        |   6 |  3 | false | acme, until 2027-01-04                   |
+          ACME        |  90 | -1 | true  | acme, expired 2026-12-31                 | FAILED
+          SECRET      | 365 | 40 | false | secret own, until 2027-02-10             |
+          SECRET      | 365 | 29 | false | secret own, until 2027-01-30, ends soon  | AT_RISK
+          SECRET      | 365 | -1 | false | secret own, expired 2026-12-31           | FAILED
+          PASSTHROUGH |  90 | -1 | true  | passthrough                              |
+          OFF         |  90 | -1 | true  | off                                      |
+          """)
+  void aCertificateIsJudgedByItsLifetime(
+      String source, int days, int left, boolean fails, String column, @Nullable Health health) {
+    var tls = RouteTls.valueOf("ROUTE_TLS_" + source);
+    route(tls);
+    var certificate = issued(tls, tls, days, left);
+    store(fails ? failed(certificate, "the CA refused") : certificate);
+
+    assertThat(column()).isEqualTo(column);
+    assertThat(problems())
+        .map(Problem::health)
+        .isEqualTo(health == null ? List.of() : List.of(health));
+  }
+
+  @Test
+  void anInterimCertificateHidesNothing() {
+    route(RouteTls.ROUTE_TLS_UNSPECIFIED);
+    store(interim());
+    assertThat(column()).isEqualTo("waits for the CA");
+    assertThat(problems()).map(Problem::health).containsExactly(Health.AT_RISK);
+    assertThat(expiries()).containsExactly("certificate shop.example.com source acme 0");
+
+    configure(RoutingConfig.Builder::clearAcme);
+    assertThat(column()).isEqualTo("waits for --acme-agree-terms");
+    assertThat(problems()).map(Problem::health).containsExactly(Health.FAILED);
+    assertThat(problems().getFirst().text()).contains("skein swarm update --acme-agree-terms");
+  }
+
+  @Test
+  void onlyUsedCertificatesHaveSeries() {
+    var certificate = issued(RouteTls.ROUTE_TLS_ACME, RouteTls.ROUTE_TLS_ACME, 90, 0);
+    store(certificate);
+    certificate.setId("unused").setUnusedSince(Times.timestamp(NOW));
+    certificate.getSpecBuilder().setName("gone.example.com");
+    store(certificate);
+    assertThat(expiries())
+        .containsExactly("certificate shop.example.com source acme " + NOW.getEpochSecond());
+  }
+
+  @Test
+  void aFailedOrderIsToldAsTextWithItsNextTry() {
+    route(RouteTls.ROUTE_TLS_ACME);
+    store(failed(interim(), "100%s\nwrong"));
+    var shop = requireNonNull(store.state().service("shop"));
+    assertThat(RouteProblems.sentences(store.state(), shop, NOW))
+        .containsExactly(
+            "Routes: shop.example.com has no certificate from the CA: 100%s\\nwrong; the next try"
+                + " is at 2027-01-01T00:01:00Z.");
+  }
+
+  @Test
+  void nodesThatDoNotServeAreTheFirstProblem() {
+    var node = requireNonNull(store.state().node("n")).toBuilder();
+    for (var port : List.of("80/tcp", "443/udp", "8080/tcp")) {
+      node.getDescriptionBuilder()
+          .addCapabilities(
+              Capability.newBuilder().setName("published port " + port).setReason("in use"));
+    }
+    commit(ChangeSets.update(node.build()));
+    assertThat(problems()).as("without routes").isEmpty();
+    route(RouteTls.ROUTE_TLS_ACME);
+    assertThat(problems()).hasSize(2);
+    assertThat(problems().getFirst().text())
+        .isEqualTo("node alpha can't listen on port 80: in use");
+
+    configure(config -> config.setNodeLabel("edge=yes"));
+    assertThat(problems().getFirst().text()).contains("skein node update --label-add edge=yes");
+    assertThat(column()).isEqualTo("waits for a serving node");
+  }
+
+  @Test
+  void tenThousandRoutesFitIntoMessagesAndTheWorstAreExplained() {
+    for (var service = 0; service < 100; service++) {
+      var routes = new ArrayList<Route>();
+      for (var i = service == 0 ? 2 : 0; i < 100; i++) {
+        var host = "h%d-%d.example.com".formatted(service, i);
+        routes.add(Route.newBuilder().setHost(host).setPath("/" + "p".repeat(1_000)).build());
+      }
+      service("s" + service, routes);
+    }
+    route(RouteTls.ROUTE_TLS_ACME);
+    store(failed(interim(), "the CA refused"));
+
+    var pages = RouteListing.pages(ReadScope.all(store.state()), NOW);
+    assertThat(pages.stream().mapToInt(RouteList::getRoutesCount).sum()).isEqualTo(10_000);
+    assertThat(pages)
+        .allMatch(page -> page.getSerializedSize() < ManagerChannels.MESSAGE_BYTES_MAX);
+    assertThat(problems()).hasSize(11);
+    assertThat(problems().getFirst().text()).contains("the CA refused");
+    assertThat(problems().getLast().text()).startsWith("9989 more certificates");
+  }
+
+  private List<String> expiries() {
+    var series = new ArrayList<String>();
+    ClusterMetrics.report(
+        new Metrics() {
+          @Override
+          public void gauge(String name, String help, double value, String... labels) {
+            if (name.equals("skein_route_certificate_expiry_timestamp_seconds")) {
+              series.add(String.join(" ", labels) + " " + (long) value);
+            }
+          }
+
+          @Override
+          public void counter(String name, String help, double value, String... labels) {}
+
+          @Override
+          public void histogram(String name, String help, Latency value, String... labels) {}
+        },
+        store.state(),
+        Instant.EPOCH);
+    return series;
+  }
+}

@@ -1,0 +1,78 @@
+package dev.skein.worker.route;
+
+import dev.skein.metrics.Latency;
+import dev.skein.metrics.Metrics;
+import dev.skein.proto.v1.HttpCounters;
+import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.ProxyStats;
+import java.util.HashMap;
+import java.util.List;
+
+/// Reports what a node's HTTP proxy carries for routes. Stateless.
+public final class RouteMetrics {
+  private RouteMetrics() {}
+
+  /// Reports nothing on a node without routes.
+  public static void report(Metrics metrics, ProxyStats stats, List<MeshService> table) {
+    var names = new HashMap<String, String>();
+    table.stream()
+        .filter(service -> service.getRoutesCount() > 0)
+        .forEach(service -> names.put(service.getServiceId(), service.getServiceName()));
+    if (names.isEmpty()) {
+      return;
+    }
+    metrics.gauge(
+        "skein_route_open_connections",
+        "Connections open now at the ports of the routes.",
+        stats.getOpenConnections());
+    for (var refused : stats.getRefusedMap().entrySet()) {
+      metrics.counter(
+          "skein_route_unrouted_total",
+          "Connections and requests turned away before a route was found.",
+          refused.getValue().longValue(),
+          "reason",
+          refused.getKey());
+    }
+    for (var counters : stats.getCountersList()) {
+      var service = names.get(counters.getServiceId());
+      if (service != null && counters.getPort() == 0) {
+        route(metrics, counters, service, counters.getHost() + counters.getPath());
+      }
+    }
+  }
+
+  private static void route(Metrics metrics, HttpCounters of, String service, String route) {
+    for (var i = 0; i < of.getAnswersCount(); i++) {
+      String[] labels = {"service", service, "route", route, "code", (i + 1) + "xx"};
+      metrics.counter("skein_route_requests_total", "Answered requests.", of.getAnswers(i), labels);
+    }
+    String[] labels = {"service", service, "route", route};
+    metrics.gauge(
+        "skein_route_active_requests",
+        "Requests under way, or connections whose TLS is passed through.",
+        Math.max(of.getActive(), of.getOpenConnections()),
+        labels);
+    metrics.gauge(
+        "skein_route_waiting_requests", "Requests that wait for a replica.", of.getHeld(), labels);
+    metrics.counter("skein_route_refused_total", "Requests turned away.", of.getRefused(), labels);
+    metrics.counter(
+        "skein_route_retries_total",
+        "Failed attempts to reach a replica.",
+        of.getRetries(),
+        labels);
+    metrics.counter(
+        "skein_route_received_bytes_total",
+        "Bytes from clients.",
+        of.getBytesFromClients(),
+        labels);
+    metrics.counter(
+        "skein_route_sent_bytes_total", "Bytes to clients.", of.getBytesToClients(), labels);
+    if (of.getLatencyNanos() > 0) {
+      metrics.histogram(
+          "skein_route_latency_seconds",
+          "Time until a replica began its answer.",
+          Latency.of(of.getLatencyBucketsList(), of.getLatencyNanos()),
+          labels);
+    }
+  }
+}

@@ -11,12 +11,12 @@ import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.VolumeUsers;
 import dev.skein.worker.engine.ContainerNetworks;
 import dev.skein.worker.engine.NodeEngine;
+import dev.skein.worker.image.service.ImageArchives;
+import dev.skein.worker.image.service.ImageService;
+import dev.skein.worker.image.store.WantedImages;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
-import dev.skein.worker.runtime.container.ImageDemand;
-import dev.skein.worker.runtime.container.ImageService;
-import dev.skein.worker.runtime.container.PackedImages;
 import dev.skein.worker.site.Sweeper;
 import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.volume.SpareCopies;
@@ -102,7 +102,7 @@ public final class StandaloneWorker implements AutoCloseable {
 
   /// The way for images into and out of this node.
   public NodeImages packedImages() {
-    return new PackedImages(runtimes.containers());
+    return new ImageArchives(runtimes.containers());
   }
 
   /// The way to this node's own services.
@@ -120,7 +120,7 @@ public final class StandaloneWorker implements AutoCloseable {
     runtimes.close();
   }
 
-  private static final class NoServices implements ImageDemand {
+  private static final class NoServices implements WantedImages {
     @Override
     public RegistryAuth login(String taskId) {
       return RegistryAuths.NONE;

@@ -18,23 +18,23 @@ import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.AgentConfig;
 import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.FileJournal;
-import dev.skein.worker.agent.ImageQuestions;
+import dev.skein.worker.agent.ImageQueries;
 import dev.skein.worker.agent.mesh.MeshDriver;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.engine.ContainerNetworks;
 import dev.skein.worker.engine.NodeEngine;
+import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.image.service.ImageArchives;
+import dev.skein.worker.image.service.ImageService;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
-import dev.skein.worker.registry.Registries;
 import dev.skein.worker.route.EncryptedRecord;
 import dev.skein.worker.route.NodeRouting;
 import dev.skein.worker.route.RouteMetrics;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.container.ImageService;
-import dev.skein.worker.runtime.container.PackedImages;
 import dev.skein.worker.runtime.vm.migrate.QemuMigrator;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
@@ -178,7 +178,7 @@ public final class WorkerNode implements AutoCloseable {
         Thread.ofVirtual()
             .name("node-description")
             .unstarted(() -> repeat(DESCRIBE_PERIOD, this::describeAnew));
-    images = new ImageService(runtimes.containers(), new ImageQuestions(leader), config.clock());
+    images = new ImageService(runtimes.containers(), new ImageQueries(leader), config.clock());
     imageCollector =
         Thread.ofVirtual()
             .name("image-collector")
@@ -203,7 +203,7 @@ public final class WorkerNode implements AutoCloseable {
 
   /// The way for images into and out of this node.
   public NodeImages packedImages() {
-    return new PackedImages(runtimes.containers());
+    return new ImageArchives(runtimes.containers());
   }
 
   public Registries registries() {

@@ -3,7 +3,7 @@ package dev.skein.chaos.story;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Outcome;
-import dev.skein.worker.registry.Registries;
+import dev.skein.worker.image.registry.Registries;
 import dev.skein.worker.sandbox.Sandbox;
 import dev.skein.worker.sandbox.Server;
 import java.io.IOException;

@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /// What decides a build's result, as far as the client can see it.
-record BuildInputs(Build build) {
+record BuildInputs(BuildSpec build) {
   private static final String IMAGE = "docker-image://";
   private static final Pattern BASE =
       Pattern.compile("(?im)(?:^[ \\t]*FROM[ \\t]+(?:--\\S+[ \\t]+)*|[-,]from=)([^\\s,]+)");
@@ -81,7 +81,7 @@ record BuildInputs(Build build) {
   /// @param stored the cluster's images, which may be among the bases
   String digest(List<String> platforms, List<StoredImage> stored, UserCache cache)
       throws IOException {
-    var inputs = new Inputs(cache);
+    var inputs = new InputDigest(cache);
     var contexts = new TreeMap<>(build.additionalContexts());
     contexts.put("", build.context());
     for (var context : contexts.entrySet()) {

@@ -21,10 +21,10 @@ final class DiskConverter {
   private static final Pattern PERCENT = Pattern.compile("\\(([0-9]+\\.[0-9]+)/100%\\)");
 
   private final Scratch scratch;
-  private final Activity activity;
-  private final Tool qemuImg;
+  private final BuildProgress activity;
+  private final BuilderProgram qemuImg;
 
-  DiskConverter(Scratch scratch, Activity activity) throws IOException {
+  DiskConverter(Scratch scratch, BuildProgress activity) throws IOException {
     this.scratch = scratch;
     this.activity = activity;
     qemuImg = scratch.tool("qemu-img", "qemu-utils");

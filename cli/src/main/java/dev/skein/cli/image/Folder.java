@@ -25,13 +25,13 @@ final class Folder {
 
   private final @Nullable Path directory;
   private final Map<String, Slice> members;
-  private final Activity activity;
+  private final BuildProgress activity;
   private final Map<String, Checksum> manifest = new HashMap<>();
 
   private record Checksum(String algorithm, String hex) {}
 
   /// @param directory a real path, or null for only the members
-  Folder(@Nullable Path directory, Map<String, Slice> members, Activity activity) {
+  Folder(@Nullable Path directory, Map<String, Slice> members, BuildProgress activity) {
     this.directory = directory;
     this.members = members;
     this.activity = activity;

@@ -31,32 +31,32 @@ public final class ImagePublisher {
 
   private final CommandContext context;
   private final EngineClient client;
-  private final Activity activity;
-  private final Uploads uploads;
+  private final BuildProgress activity;
+  private final ImageUploader uploads;
   private final UserCache cache;
   private final Set<String> nodePlatforms = new TreeSet<>();
 
   /// A build that has to run.
-  private record Job(Build build, List<String> platforms, String inputs) {}
+  private record Job(BuildSpec build, List<String> platforms, String inputs) {}
 
   public ImagePublisher(CommandContext context, EngineClient client, boolean quiet) {
     this.context = context;
     this.client = client;
-    activity = new Activity(context, quiet);
-    uploads = new Uploads(client, activity, context::nanoTime);
+    activity = new BuildProgress(context, quiet);
+    uploads = new ImageUploader(client, activity, context::nanoTime);
     cache = new UserCache(context.environment(), context.now());
   }
 
   /// Builds and pushes an image, unless the cluster has one from the same inputs.
-  public StoredImage build(Build build, boolean force) throws IOException {
+  public StoredImage build(BuildSpec build, boolean force) throws IOException {
     return buildAll(List.of(build), force).getFirst();
   }
 
   /// As [#build], two at a time, and each after those that it starts from.
   ///
   /// @return the images in the order of `builds`
-  public List<StoredImage> buildAll(List<Build> builds, boolean force) throws IOException {
-    var images = new HashMap<Build, StoredImage>();
+  public List<StoredImage> buildAll(List<BuildSpec> builds, boolean force) throws IOException {
+    var images = new HashMap<BuildSpec, StoredImage>();
     var waiting = new LinkedHashSet<>(builds);
     while (!waiting.isEmpty()) {
       var jobs = new ArrayList<Job>();
@@ -79,9 +79,9 @@ public final class ImagePublisher {
   }
 
   /// The builds that need no other one's image and share no tag, or else the first.
-  private static List<Build> next(Set<Build> waiting) throws IOException {
+  private static List<BuildSpec> next(Set<BuildSpec> waiting) throws IOException {
     var unbuilt = waiting.stream().flatMap(each -> new BuildInputs(each).tags().stream()).toList();
-    var ready = new ArrayList<Build>();
+    var ready = new ArrayList<BuildSpec>();
     var taken = new ArrayList<String>();
     for (var build : waiting) {
       var inputs = new BuildInputs(build);
@@ -94,7 +94,7 @@ public final class ImagePublisher {
     return ready.isEmpty() ? List.of(waiting.iterator().next()) : ready;
   }
 
-  private Job job(Build build) throws IOException {
+  private Job job(BuildSpec build) throws IOException {
     var platforms =
         (build.platforms().isEmpty() ? platformsOfNodes() : build.platforms())
             .stream()
@@ -144,21 +144,21 @@ public final class ImagePublisher {
   }
 
   /// The first failure ends the other builds.
-  private Map<Build, StoredImage> run(List<Job> jobs) throws IOException {
+  private Map<BuildSpec, StoredImage> run(List<Job> jobs) throws IOException {
     try (var threads = Executors.newFixedThreadPool(BUILDS_AT_ONCE);
         var workspace = new Workspace()) {
-      var builder = Builder.find(context.environment(), workspace, cache.scratch(), _ -> true);
-      var results = new ExecutorCompletionService<Map.Entry<Build, StoredImage>>(threads);
+      var builder = ImageBuilder.find(context.environment(), workspace, cache.scratch(), _ -> true);
+      var results = new ExecutorCompletionService<Map.Entry<BuildSpec, StoredImage>>(threads);
       for (var job : jobs) {
         var _ = results.submit(() -> Map.entry(job.build, run(job, builder)));
       }
-      var images = new HashMap<Build, StoredImage>();
+      var images = new HashMap<BuildSpec, StoredImage>();
       while (images.size() < jobs.size()) {
         var result = results.take().get();
         images.put(result.getKey(), result.getValue());
       }
       return images;
-    } catch (Builder.Missing e) {
+    } catch (ImageBuilder.Missing e) {
       throw new FailureException(
           "cannot build %s: %s. Install a builder, as with \"apt install buildah\""
               .formatted(jobs.getFirst().build.tags().getFirst(), e.getMessage()));
@@ -172,11 +172,11 @@ public final class ImagePublisher {
     }
   }
 
-  private StoredImage run(Job job, Builder builder) throws IOException {
+  private StoredImage run(Job job, ImageBuilder builder) throws IOException {
     var tags = new BuildInputs(job.build).tags();
     var name = tags.getFirst();
     builder.tool().workspace().requireOpen();
-    try (var export = new Export(builder, uploads, cache)) {
+    try (var export = new BuilderExport(builder, uploads, cache)) {
       var manifests = new ArrayList<PackedImage.Manifest>();
       for (var platform : job.platforms) {
         activity.say(
@@ -191,7 +191,8 @@ public final class ImagePublisher {
   }
 
   /// Older versions of Buildah and Podman take the layers of another platform from their caches.
-  private PackedImage.Manifest run(Build build, String platform, Builder builder, Export export)
+  private PackedImage.Manifest run(
+      BuildSpec build, String platform, ImageBuilder builder, BuilderExport export)
       throws IOException {
     var name = build.tags().getFirst();
     for (var cached = true; ; cached = false) {
@@ -211,14 +212,14 @@ public final class ImagePublisher {
   }
 
   /// The cluster's image of these inputs; null if it would be built. Changes nothing.
-  public @Nullable StoredImage current(Build build) throws IOException {
+  public @Nullable StoredImage current(BuildSpec build) throws IOException {
     return build.always() ? null : madeFrom(job(build).inputs, new BuildInputs(build).tags());
   }
 
   /// Packs and pushes a file or directory, unless the cluster has this content.
-  public StoredImage ship(Shipment shipment) throws IOException {
-    var files = new ShipmentFiles(shipment);
-    var tags = List.of(ImageName.parse(shipment.tag()).familiar());
+  public StoredImage ship(BindImage bind) throws IOException {
+    var files = new BindImageFiles(bind);
+    var tags = List.of(ImageName.parse(bind.tag()).familiar());
     var inputs = files.inputs(cache);
     var made = madeFrom(inputs, tags);
     if (made != null) {
@@ -226,10 +227,10 @@ public final class ImagePublisher {
     }
     files.warnings().forEach(activity::warn);
     try (var packed = files.pack(cache.scratch())) {
-      var same = new ShipmentFiles(shipment).inputs(cache).equals(inputs);
+      var same = new BindImageFiles(bind).inputs(cache).equals(inputs);
       return uploads.push(
-          shipment.source().toString(),
-          ShipmentFiles.image(packed).withTags(tags),
+          bind.source().toString(),
+          BindImageFiles.image(packed).withTags(tags),
           same ? inputs : "");
     } finally {
       activity.clear();
@@ -237,9 +238,9 @@ public final class ImagePublisher {
   }
 
   /// The digest that [#ship] would give. Changes nothing.
-  public String digest(Shipment shipment) throws IOException {
-    try (var packed = new ShipmentFiles(shipment).pack(cache.scratch())) {
-      return ShipmentFiles.image(packed).top().digest();
+  public String digest(BindImage bind) throws IOException {
+    try (var packed = new BindImageFiles(bind).pack(cache.scratch())) {
+      return BindImageFiles.image(packed).top().digest();
     }
   }
 }

@@ -7,7 +7,7 @@ import dev.skein.host.oci.ArchiveWriter;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.ImageImport;
 import dev.skein.host.oci.PackedImage;
-import dev.skein.host.oci.Spool;
+import dev.skein.host.oci.SpoolFile;
 import dev.skein.host.oci.TarEntries;
 import dev.skein.model.ImageName;
 import dev.skein.model.Vms;
@@ -24,7 +24,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Makes an image of what a file turns out to be. The same file gives the same image.
-record Importer(Scratch scratch, Activity activity, ImageImport settings, ImageName name) {
+public record Importer(
+    Scratch scratch, BuildProgress activity, ImageImport settings, ImageName name) {
   private static final long UNPACKED_BYTES_MAX = BlobStore.UPLOAD_BYTES_MAX;
 
   /// The user and group of KubeVirt's QEMU.
@@ -32,11 +33,11 @@ record Importer(Scratch scratch, Activity activity, ImageImport settings, ImageN
 
   /// @param image can be read until the workspace is closed
   /// @param advice how to run it
-  record Result(PackedImage image, List<String> advice) {}
+  public record Result(PackedImage image, List<String> advice) {}
 
   /// @param file null for standard input
   /// @param format `raw`, `rootfs`, or null to go by the content
-  Result read(@Nullable Path file, @Nullable String format) throws IOException {
+  public Result read(@Nullable Path file, @Nullable String format) throws IOException {
     var real = file != null && Files.isRegularFile(file) ? file.toRealPath() : null;
     var input =
         real != null
@@ -59,7 +60,7 @@ record Importer(Scratch scratch, Activity activity, ImageImport settings, ImageN
   }
 
   private Slice plain(Slice file, long bytesMax) throws IOException {
-    return Spool.compression(file.read(0, 8)).isEmpty()
+    return SpoolFile.compression(file.read(0, 8)).isEmpty()
         ? file
         : scratch.unpacked(file.name(), file.open(), file.size(), bytesMax);
   }
@@ -102,7 +103,7 @@ record Importer(Scratch scratch, Activity activity, ImageImport settings, ImageN
     var layer = archive;
     if (!root.isEmpty()) {
       scratch.requireRoom(archive.size());
-      try (var tar = Spool.inPlace(archive.file())) {
+      try (var tar = SpoolFile.inPlace(archive.file())) {
         var entries = new TarEntries(tar, Integer.MAX_VALUE);
         activity.say(
             "%s: taking %s, without the container's settings and snapshots"

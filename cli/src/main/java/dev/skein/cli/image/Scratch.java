@@ -6,7 +6,7 @@ import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.Blob;
-import dev.skein.host.oci.Spool;
+import dev.skein.host.oci.SpoolFile;
 import dev.skein.host.process.Programs;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -22,7 +22,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /// The temporary files and the programs of an import.
-final class Scratch {
+public final class Scratch {
   private static final int CHUNK_BYTES = 64 << 10;
   private static final byte[] ZEROS = new byte[CHUNK_BYTES];
   private static final int STEP_BYTES = 32 << 20;
@@ -30,10 +30,11 @@ final class Scratch {
   private final Workspace workspace;
   private final Path directory;
   private final Map<String, String> environment;
-  private final Activity activity;
+  private final BuildProgress activity;
   private int files;
 
-  Scratch(Workspace workspace, Path parent, Map<String, String> environment, Activity activity)
+  public Scratch(
+      Workspace workspace, Path parent, Map<String, String> environment, BuildProgress activity)
       throws IOException {
     this.workspace = workspace;
     this.environment = environment;
@@ -61,14 +62,14 @@ final class Scratch {
     }
   }
 
-  Tool tool(String program, String debianPackage) throws FailureException {
+  BuilderProgram tool(String program, String debianPackage) throws FailureException {
     var path = Programs.find(program, environment.getOrDefault("PATH", ""));
     if (path.isEmpty()) {
       throw new FailureException(
           "this import needs %s: install it, as with \"apt install %s\""
               .formatted(program, debianPackage));
     }
-    return new Tool(path.get(), environment, workspace, directory);
+    return new BuilderProgram(path.get(), environment, workspace, directory);
   }
 
   void requireRoom(long bytes) throws FailureException {
@@ -90,7 +91,7 @@ final class Scratch {
     requireRoom(size);
     try (var in = new BufferedInputStream(activity.counting(name + ": unpacking", size, stream))) {
       in.mark(8);
-      var compression = Spool.compression(in.readNBytes(8));
+      var compression = SpoolFile.compression(in.readNBytes(8));
       in.reset();
       return written(
           name,
@@ -98,12 +99,13 @@ final class Scratch {
           switch (compression) {
             case "xz" -> out -> pipe(name, in, out, tool("xz", "xz-utils"), "--memlimit=1GiB");
             case "zstd" -> out -> pipe(name, in, out, tool("zstd", "zstd"), "--memory=1024MB");
-            default -> out -> Spool.decompress(in, out);
+            default -> out -> SpoolFile.decompress(in, out);
           });
     }
   }
 
-  private void pipe(String name, InputStream in, OutputStream out, Tool tool, String limit)
+  private void pipe(
+      String name, InputStream in, OutputStream out, BuilderProgram tool, String limit)
       throws IOException {
     var errors = file();
     var command = new ProcessBuilder(tool.program().toString(), "-dc", limit);
@@ -129,7 +131,7 @@ final class Scratch {
   }
 
   /// Keeps what `writer` writes, with holes in place of zeros.
-  Slice written(String name, long bytesMax, Spool.Writer writer) throws IOException {
+  Slice written(String name, long bytesMax, SpoolFile.Writer writer) throws IOException {
     var file = file();
     try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
       writer.writeTo(

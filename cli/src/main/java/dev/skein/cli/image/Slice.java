@@ -1,7 +1,7 @@
 package dev.skein.cli.image;
 
 import dev.skein.cli.framework.FailureException;
-import dev.skein.host.oci.Spool;
+import dev.skein.host.oci.SpoolFile;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -26,7 +26,7 @@ record Slice(String name, Path file, long offset, long size) {
   }
 
   private InputStream open(long at, long length) throws IOException {
-    var spool = Spool.inPlace(file);
+    var spool = SpoolFile.inPlace(file);
     return new FilterInputStream(spool.part(offset + at, length).open()) {
       @Override
       public void close() throws IOException {

@@ -1,6 +1,6 @@
 package dev.skein.cli.image;
 
-import dev.skein.host.oci.Spool;
+import dev.skein.host.oci.SpoolFile;
 import dev.skein.host.oci.TarEntries;
 import java.io.IOException;
 import java.util.HashMap;
@@ -38,7 +38,7 @@ final class TarSurvey {
 
   TarSurvey(Slice archive) throws IOException {
     this.archive = archive;
-    try (var tar = Spool.inPlace(archive.file())) {
+    try (var tar = SpoolFile.inPlace(archive.file())) {
       var entries = new TarEntries(tar, Integer.MAX_VALUE);
       for (TarEntries.Entry entry; (entry = entries.next()) != null; count++) {
         var name = entry.name();

@@ -13,7 +13,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// What the client remembers to save time, in `~/.cache/skein`. All works without it.
-record UserCache(Map<String, String> environment, Instant now) {
+public record UserCache(Map<String, String> environment, Instant now) {
   private static final Duration KEPT = Duration.ofDays(30);
 
   /// For what a killed client has left.
@@ -40,7 +40,7 @@ record UserCache(Map<String, String> environment, Instant now) {
   }
 
   /// A directory for large temporary files. The system's is the last choice, as it may be memory.
-  Path scratch() {
+  public Path scratch() {
     var chosen = environment.getOrDefault("TMPDIR", "");
     var directory = chosen.startsWith("/") ? Path.of(chosen) : directory();
     return directory != null ? directory : Path.of(System.getProperty("java.io.tmpdir"));

@@ -37,7 +37,7 @@ class BuildInputsTest {
 
   private BuildInputs inputs() {
     return new BuildInputs(
-        new Build(
+        new BuildSpec(
             List.of("web"),
             context.toString(),
             context.resolve("Dockerfile").toString(),
@@ -45,7 +45,7 @@ class BuildInputsTest {
             args,
             contexts,
             List.of(),
-            Map.of("token", new Build.Secret.Given(secret)),
+            Map.of("token", new BuildSpec.Secret.Given(secret)),
             List.of(),
             false));
   }

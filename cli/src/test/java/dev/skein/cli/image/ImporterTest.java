@@ -90,7 +90,7 @@ class ImporterTest {
     var context =
         new CommandContext(
             out, out, environment, () -> Instant.EPOCH, () -> 0, Interrupts.NONE, false, false);
-    var activity = new Activity(context, false);
+    var activity = new BuildProgress(context, false);
     try (var workspace = new Workspace()) {
       var result =
           new Importer(

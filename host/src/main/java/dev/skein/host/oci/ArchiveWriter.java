@@ -160,7 +160,7 @@ public final class ArchiveWriter {
   private static JsonObject saved(PackedImage image, String architecture) throws IOException {
     var manifest = image.manifests().getFirst();
     for (var other : image.manifests().reversed()) {
-      if (Fields.text(other.config().json(), "architecture").equals(architecture)) {
+      if (JsonFields.text(other.config().json(), "architecture").equals(architecture)) {
         manifest = other;
       }
     }

@@ -77,10 +77,10 @@ public record Blob(String mediaType, String digest, long size, Content content) 
   public JsonObject json() throws IOException {
     var bytes = document(digest, content);
     if (!Sha256.hex(bytes).equals(hex())) {
-      throw new BadArchive("the content of " + digest + " does not match its digest");
+      throw new BadArchiveException("the content of " + digest + " does not match its digest");
     }
     if (!(parse(digest, bytes) instanceof JsonObject object)) {
-      throw new BadArchive(digest + " is no JSON object");
+      throw new BadArchiveException(digest + " is no JSON object");
     }
     return object;
   }
@@ -89,17 +89,18 @@ public record Blob(String mediaType, String digest, long size, Content content) 
     try (var in = content.open()) {
       var bytes = in.readNBytes(DOCUMENT_BYTES_MAX + 1);
       if (bytes.length > DOCUMENT_BYTES_MAX) {
-        throw new BadArchive(name + " is larger than " + (DOCUMENT_BYTES_MAX >> 20) + " MiB");
+        throw new BadArchiveException(
+            name + " is larger than " + (DOCUMENT_BYTES_MAX >> 20) + " MiB");
       }
       return bytes;
     }
   }
 
-  static JsonElement parse(String name, byte[] bytes) throws BadArchive {
+  static JsonElement parse(String name, byte[] bytes) throws BadArchiveException {
     try {
       return JsonParser.parseString(new String(bytes, UTF_8));
     } catch (JsonParseException _) {
-      throw new BadArchive(name + " is not JSON");
+      throw new BadArchiveException(name + " is not JSON");
     }
   }
 }

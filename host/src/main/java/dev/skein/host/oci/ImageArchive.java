@@ -41,7 +41,7 @@ public final class ImageArchive {
   }
 
   /// The images of a tar file, each with all its tags. They can be read until `tar` is closed.
-  public static List<PackedImage> read(Spool tar) throws IOException {
+  public static List<PackedImage> read(SpoolFile tar) throws IOException {
     return new ImageArchive(new TarIndex(tar), Set.of()).images();
   }
 
@@ -65,14 +65,14 @@ public final class ImageArchive {
       return null;
     }
     if (!file.toRealPath().startsWith(root)) {
-      throw new BadArchive("the path " + path + " leads out of it");
+      throw new BadArchiveException("the path " + path + " leads out of it");
     }
     return new Member(Files.size(file), () -> Files.newInputStream(file));
   }
 
   private List<PackedImage> images() throws IOException {
     // Docker 25 writes both. Only the index keeps an image's digest.
-    for (var entry : bounded(Fields.list(document("index.json"), "manifests"))) {
+    for (var entry : bounded(JsonFields.list(document("index.json"), "manifests"))) {
       addIndexed(entry);
     }
     if (images.isEmpty() && document("manifest.json") instanceof JsonArray saved) {
@@ -81,16 +81,16 @@ public final class ImageArchive {
       }
     }
     if (images.isEmpty()) {
-      throw new BadArchive(
+      throw new BadArchiveException(
           "it has no index.json or manifest.json that lists an image. Make an image of a root file"
               + " system with \"image import\"");
     }
     return List.copyOf(images.values());
   }
 
-  private static List<JsonElement> bounded(List<JsonElement> entries) throws BadArchive {
+  private static List<JsonElement> bounded(List<JsonElement> entries) throws BadArchiveException {
     if (entries.size() > IMAGES_MAX) {
-      throw new BadArchive("it lists more than " + IMAGES_MAX + " images");
+      throw new BadArchiveException("it lists more than " + IMAGES_MAX + " images");
     }
     return entries;
   }
@@ -101,16 +101,16 @@ public final class ImageArchive {
   }
 
   private void addIndexed(JsonElement entry) throws IOException {
-    var annotations = Fields.get(entry, "annotations");
-    if (Fields.get(annotations, "io.containerd.manifest.subject") != null) {
+    var annotations = JsonFields.get(entry, "annotations");
+    if (JsonFields.get(annotations, "io.containerd.manifest.subject") != null) {
       return; // A signature or an attestation of another entry.
     }
     var top = PackedImage.described(entry, this::blob);
     if (top == null) {
-      throw new BadArchive("the blob " + Fields.text(entry, "digest") + " is missing");
+      throw new BadArchiveException("the blob " + JsonFields.text(entry, "digest") + " is missing");
     }
-    var name = Fields.text(annotations, "io.containerd.image.name");
-    var reference = Fields.text(annotations, "org.opencontainers.image.ref.name");
+    var name = JsonFields.text(annotations, "io.containerd.image.name");
+    var reference = JsonFields.text(annotations, "org.opencontainers.image.ref.name");
     // A reference without a colon or a slash is only a tag.
     if (name.isEmpty() && reference.matches(".*[:/].*") && ImageName.isValid(reference)) {
       name = reference;
@@ -121,37 +121,38 @@ public final class ImageArchive {
   private Blob.@Nullable Content blob(String digest, long size) throws IOException {
     var member = members.find("blobs/" + digest.replace(':', '/'));
     if (member != null && member.size != size && !placeholders.contains(digest)) {
-      throw new BadArchive("%s has %d bytes instead of %d".formatted(digest, member.size, size));
+      throw new BadArchiveException(
+          "%s has %d bytes instead of %d".formatted(digest, member.size, size));
     }
     return member == null ? null : member.content;
   }
 
   private void addSaved(JsonElement entry) throws IOException {
-    var path = Fields.text(entry, "Config");
+    var path = JsonFields.text(entry, "Config");
     var file = required(path);
     var digest = Sha256.hex(Blob.document(path, file.content));
     if (path.matches("(.*[/:])?[0-9a-f]{64}(\\.json)?") && !path.contains(digest)) {
-      throw new BadArchive("the content of " + path + " does not match its digest");
+      throw new BadArchiveException("the content of " + path + " does not match its digest");
     }
     var config = new Blob(Blob.CONFIG, "sha256:" + digest, file.size, file.content);
-    var paths = Fields.list(entry, "Layers");
+    var paths = JsonFields.list(entry, "Layers");
     var layers = new ArrayList<Blob>();
     for (var diffId : PackedImage.diffIds(config, paths.size())) {
-      layers.add(layer(Fields.text(paths.get(layers.size())), diffId));
+      layers.add(layer(JsonFields.text(paths.get(layers.size())), diffId));
     }
     add(
         PackedImage.of(List.of(PackedImage.Manifest.of(config, layers))),
-        Fields.list(entry, "RepoTags").stream().map(Fields::text).toList());
+        JsonFields.list(entry, "RepoTags").stream().map(JsonFields::text).toList());
   }
 
   private Blob layer(String path, String diffId) throws IOException {
     var file = required(path);
-    var compression = Spool.compression(file.content);
+    var compression = SpoolFile.compression(file.content);
     if (compression.isEmpty()) {
       return new Blob(Blob.LAYER, diffId, file.size, file.content);
     }
     if (!compression.equals("gzip") && !compression.equals("zstd")) {
-      throw new BadArchive(
+      throw new BadArchiveException(
           "nodes can't unpack %s, which is compressed with %s".formatted(path, compression));
     }
     var layer = compressed.get(path);
@@ -165,16 +166,16 @@ public final class ImageArchive {
   private Member required(String path) throws IOException {
     var member = members.find(path);
     if (member == null) {
-      throw new BadArchive("the file \"" + path + "\" of its manifest.json is missing");
+      throw new BadArchiveException("the file \"" + path + "\" of its manifest.json is missing");
     }
     return member;
   }
 
-  private void add(PackedImage image, List<String> names) throws BadArchive {
+  private void add(PackedImage image, List<String> names) throws BadArchiveException {
     var tags = new ArrayList<String>();
     for (var name : names) {
       if (!ImageName.isValid(name)) {
-        throw new BadArchive("\"" + name + "\" is no image's name");
+        throw new BadArchiveException("\"" + name + "\" is no image's name");
       }
       var parsed = ImageName.parse(name).withDigest("");
       if (!parsed.tag().isEmpty()) {

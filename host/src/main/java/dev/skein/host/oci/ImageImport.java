@@ -46,7 +46,7 @@ public final class ImageImport {
   }
 
   /// The image, which can be read until `files` is closed.
-  public PackedImage of(Spool files) throws IOException {
+  public PackedImage of(SpoolFile files) throws IOException {
     var _ = TarEntries.header(files, 0);
     return of(List.of(Blob.hashed(Blob.LAYER, files.content())), Map.of());
   }

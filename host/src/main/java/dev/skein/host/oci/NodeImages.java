@@ -20,5 +20,5 @@ public interface NodeImages {
   /// The image for this node's platform, with its full tags; null if the node has no such image.
   ///
   /// @param files takes its blobs
-  @Nullable PackedImage export(String ref, Spools files) throws IOException;
+  @Nullable PackedImage export(String ref, SpoolFiles files) throws IOException;
 }

@@ -110,16 +110,17 @@ public record PackedImage(List<Blob> blobs, List<Manifest> manifests, List<Strin
 
   static List<String> diffIds(Blob config, int layers) throws IOException {
     var digests = new ArrayList<String>();
-    for (var digest : Fields.list(config.json().get("rootfs"), "diff_ids")) {
-      digests.add(Fields.digest(digest));
+    for (var digest : JsonFields.list(config.json().get("rootfs"), "diff_ids")) {
+      digests.add(JsonFields.digest(digest));
     }
     if (layers != digests.size()) {
-      throw new BadArchive(
+      throw new BadArchiveException(
           "an image has %d layers, but its configuration lists %d"
               .formatted(layers, digests.size()));
     }
     if (layers == 0 || layers > LAYERS_MAX) {
-      throw new BadArchive("an image has %d layers, not 1 to %d".formatted(layers, LAYERS_MAX));
+      throw new BadArchiveException(
+          "an image has %d layers, not 1 to %d".formatted(layers, LAYERS_MAX));
     }
     return digests;
   }
@@ -130,7 +131,7 @@ public record PackedImage(List<Blob> blobs, List<Manifest> manifests, List<Strin
     var walk = new Walk(source);
     walk.visit(top);
     if (walk.manifests.isEmpty()) {
-      throw new BadArchive(
+      throw new BadArchiveException(
           walk.missing == null
               ? top.digest() + " is no image that can run"
               : "the blob " + walk.missing + " is missing");
@@ -143,15 +144,15 @@ public record PackedImage(List<Blob> blobs, List<Manifest> manifests, List<Strin
   /// The blob that a descriptor names; null if it is not there.
   static @Nullable Blob described(@Nullable JsonElement descriptor, Source source)
       throws IOException {
-    var digest = Fields.digest(Fields.get(descriptor, "digest"));
-    var size = Fields.text(descriptor, "size");
+    var digest = JsonFields.digest(JsonFields.get(descriptor, "digest"));
+    var size = JsonFields.text(descriptor, "size");
     if (!size.matches("[0-9]{1,18}")) {
-      throw new BadArchive("the size of " + digest + " is missing");
+      throw new BadArchiveException("the size of " + digest + " is missing");
     }
     var content = source.find(digest, Long.parseLong(size));
     return content == null
         ? null
-        : new Blob(Fields.text(descriptor, "mediaType"), digest, Long.parseLong(size), content);
+        : new Blob(JsonFields.text(descriptor, "mediaType"), digest, Long.parseLong(size), content);
   }
 
   private static final class Walk {
@@ -167,14 +168,14 @@ public record PackedImage(List<Blob> blobs, List<Manifest> manifests, List<Strin
 
     void visit(Blob document) throws IOException {
       if (++documents > DOCUMENTS_MAX) {
-        throw new BadArchive("an image has more than " + DOCUMENTS_MAX + " manifests");
+        throw new BadArchiveException("an image has more than " + DOCUMENTS_MAX + " manifests");
       }
       var json = document.json();
       if (!json.has("manifests")) {
         visitManifest(document, json);
         return;
       }
-      for (var entry : Fields.list(json, "manifests")) {
+      for (var entry : JsonFields.list(json, "manifests")) {
         var inner = find(entry);
         if (inner != null && !blobs.containsKey(inner.digest())) {
           visit(inner);
@@ -186,7 +187,7 @@ public record PackedImage(List<Blob> blobs, List<Manifest> manifests, List<Strin
     private void visitManifest(Blob document, JsonObject json) throws IOException {
       var config = find(json.get("config"));
       var layers = new ArrayList<Blob>();
-      for (var entry : Fields.list(json, "layers")) {
+      for (var entry : JsonFields.list(json, "layers")) {
         var layer = find(entry);
         if (layer == null) {
           return;
@@ -198,7 +199,7 @@ public record PackedImage(List<Blob> blobs, List<Manifest> manifests, List<Strin
         collect(manifest, blobs);
         var described = config.json();
         // Attestations are images for an unknown system, or have no files.
-        if (described.has("rootfs") && !Fields.text(described, "os").equals("unknown")) {
+        if (described.has("rootfs") && !JsonFields.text(described, "os").equals("unknown")) {
           var _ = manifest.diffIds();
           manifests.add(manifest);
         }
@@ -208,7 +209,7 @@ public record PackedImage(List<Blob> blobs, List<Manifest> manifests, List<Strin
     private @Nullable Blob find(@Nullable JsonElement descriptor) throws IOException {
       var blob = described(descriptor, source);
       if (blob == null) {
-        missing = Fields.text(descriptor, "digest");
+        missing = JsonFields.text(descriptor, "digest");
       }
       return blob;
     }

@@ -23,7 +23,7 @@ public final class TarEntries {
   private static final int SPARSE_CONTINUES_AT = 504;
   private static final String SPARSE_NAME = "GNU.sparse.name";
 
-  private final Spool tar;
+  private final SpoolFile tar;
   private final int headersMax;
   private long offset;
   private int headers;
@@ -54,7 +54,7 @@ public final class TarEntries {
     }
   }
 
-  public TarEntries(Spool tar, int headersMax) {
+  public TarEntries(SpoolFile tar, int headersMax) {
     this.tar = tar;
     this.headersMax = headersMax;
   }
@@ -69,7 +69,7 @@ public final class TarEntries {
         break;
       }
       if (headers++ == headersMax) {
-        throw new BadArchive("it has more than " + headersMax + " entries");
+        throw new BadArchiveException("it has more than " + headersMax + " entries");
       }
       var data = start + BLOCK;
       for (var more = header.isOldGNUSparse() && header.isExtended(); more; data += BLOCK) {
@@ -79,7 +79,7 @@ public final class TarEntries {
       var size = longSize.matches("[0-9]{1,18}") ? Long.parseLong(longSize) : header.getSize();
       size = hasData(header) ? size : 0;
       if (size > tar.size() - data) {
-        throw new BadArchive("it is cut off within " + header.getName());
+        throw new BadArchiveException("it is cut off within " + header.getName());
       }
       offset = data + size + padding(size);
       if (header.isPaxHeader()) {
@@ -105,14 +105,14 @@ public final class TarEntries {
   }
 
   /// Null at the archive's end.
-  static @Nullable TarArchiveEntry header(Spool tar, long offset) throws IOException {
+  static @Nullable TarArchiveEntry header(SpoolFile tar, long offset) throws IOException {
     var bytes = Blob.document("a header", tar.part(offset, Math.min(BLOCK, tar.size() - offset)));
     if (Arrays.equals(bytes, new byte[BLOCK])) {
       return null;
     }
     var entry = parsed(bytes);
     if (entry == null) {
-      throw new BadArchive(
+      throw new BadArchiveException(
           offset == 0 ? "it is no tar file" : "it is damaged or cut off at byte " + offset);
     }
     return entry;
@@ -135,20 +135,20 @@ public final class TarEntries {
 
   private String text(long at, long size) throws IOException {
     if (size > EXTENSION_BYTES_MAX) {
-      throw new BadArchive("a header is larger than " + EXTENSION_BYTES_MAX + " bytes");
+      throw new BadArchiveException("a header is larger than " + EXTENSION_BYTES_MAX + " bytes");
     }
     return new String(Blob.document("a header", tar.part(at, size)), ISO_8859_1);
   }
 
   /// Each record is `LENGTH KEY=VALUE\n`.
-  private void parse(String text, Map<String, String> records) throws BadArchive {
+  private void parse(String text, Map<String, String> records) throws BadArchiveException {
     for (int at = 0, end; at < text.length(); at = end) {
       var space = text.indexOf(' ', at);
       var length = text.substring(at, Math.max(at, space));
       var equals = text.indexOf('=', at);
       end = length.matches("[0-9]{1,6}") ? at + Integer.parseInt(length) : -1;
       if (end > text.length() || equals < space || equals >= end - 1) {
-        throw new BadArchive("a header before byte " + offset + " is damaged");
+        throw new BadArchiveException("a header before byte " + offset + " is damaged");
       }
       records.put(text.substring(space + 1, equals), text.substring(equals + 1, end - 1));
     }
@@ -168,7 +168,7 @@ public final class TarEntries {
         var value = record.getValue();
         var isHardLink = key.equals("linkpath") && entry.header.isLink();
         if (isHardLink && !undotted(value).startsWith(directory)) {
-          throw new BadArchive(entry.name() + " is a link to a file outside " + directory);
+          throw new BadArchiveException(entry.name() + " is a link to a file outside " + directory);
         }
         if (isHardLink || List.of("path", SPARSE_NAME).contains(key)) {
           value = "./" + undotted(value).replaceFirst("^\\Q" + directory + "\\E?", "");

@@ -18,7 +18,7 @@ final class TarIndex implements ImageArchive.Members {
   /// It is checked when it is followed, so that a root file system is recognized as such.
   private record Link(String base, String target) {}
 
-  TarIndex(Spool tar) throws IOException {
+  TarIndex(SpoolFile tar) throws IOException {
     var entries = new TarEntries(tar, HEADERS_MAX);
     for (TarEntries.Entry entry; (entry = entries.next()) != null; ) {
       var name = inside("", entry.name());
@@ -32,9 +32,9 @@ final class TarIndex implements ImageArchive.Members {
     }
   }
 
-  private static String bounded(String path) throws BadArchive {
+  private static String bounded(String path) throws BadArchiveException {
     if (path.length() > NAME_MAX) {
-      throw new BadArchive("a path is longer than " + NAME_MAX + " characters");
+      throw new BadArchiveException("a path is longer than " + NAME_MAX + " characters");
     }
     return path;
   }
@@ -42,11 +42,11 @@ final class TarIndex implements ImageArchive.Members {
   /// The path without `.` and `..`.
   ///
   /// @param base a directory with a slash at its end, or ""
-  static String inside(String base, String path) throws BadArchive {
+  static String inside(String base, String path) throws BadArchiveException {
     var parts = new ArrayDeque<String>();
     for (var part : (base + bounded(path)).split("/", -1)) {
       if (path.startsWith("/") || (part.equals("..") && parts.pollLast() == null)) {
-        throw new BadArchive("the path " + path + " leads out of it");
+        throw new BadArchiveException("the path " + path + " leads out of it");
       }
       if (!part.isEmpty() && !part.equals(".") && !part.equals("..")) {
         parts.add(part);
@@ -56,7 +56,7 @@ final class TarIndex implements ImageArchive.Members {
   }
 
   @Override
-  public ImageArchive.@Nullable Member find(String path) throws BadArchive {
+  public ImageArchive.@Nullable Member find(String path) throws BadArchiveException {
     var name = inside("", path);
     for (var followed = 0; followed <= LINKS_MAX; followed++) {
       var link = links.get(name);
@@ -65,6 +65,6 @@ final class TarIndex implements ImageArchive.Members {
       }
       name = inside(link.base(), link.target());
     }
-    throw new BadArchive(path + " leads through more than " + LINKS_MAX + " links");
+    throw new BadArchiveException(path + " leads through more than " + LINKS_MAX + " links");
   }
 }

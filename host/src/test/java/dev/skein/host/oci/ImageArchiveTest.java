@@ -30,7 +30,7 @@ class ImageArchiveTest {
 
   @TempDir Path scratch;
   @TempDir Path directory;
-  private final List<Spool> spools = new ArrayList<>();
+  private final List<SpoolFile> spools = new ArrayList<>();
 
   @AfterEach
   void nothingIsLeftEvenBeforeClosing() throws IOException {
@@ -40,8 +40,8 @@ class ImageArchiveTest {
     }
   }
 
-  private Spool spool(byte[] bytes) throws IOException {
-    spools.add(Spool.of(new ByteArrayInputStream(bytes), scratch));
+  private SpoolFile spool(byte[] bytes) throws IOException {
+    spools.add(SpoolFile.of(new ByteArrayInputStream(bytes), scratch));
     return spools.getLast();
   }
 
@@ -179,7 +179,7 @@ class ImageArchiveTest {
 
   private void assertRefused(byte[] archive, String reason) {
     assertThatThrownBy(() -> read(archive))
-        .isInstanceOf(BadArchive.class)
+        .isInstanceOf(BadArchiveException.class)
         .hasMessageContaining(reason);
   }
 
@@ -225,9 +225,9 @@ class ImageArchiveTest {
         for (var count = 0; count < 3; count++) {
           bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
         }
-        try (var spool = Spool.of(new ByteArrayInputStream(bytes), scratch)) {
+        try (var spool = SpoolFile.of(new ByteArrayInputStream(bytes), scratch)) {
           assertThat(ImageArchive.read(spool)).isNotEmpty();
-        } catch (BadArchive _) {
+        } catch (BadArchiveException _) {
           refused++;
         }
       }

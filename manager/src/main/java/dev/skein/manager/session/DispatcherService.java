@@ -1,8 +1,8 @@
 package dev.skein.manager.session;
 
 import dev.skein.manager.duty.LeaderDuty;
-import dev.skein.manager.fact.ServiceImages;
 import dev.skein.manager.fact.VolumeReferences;
+import dev.skein.manager.image.state.ServiceImages;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.dispatch.AgentStream;
 import dev.skein.manager.session.dispatch.DispatchLoop;

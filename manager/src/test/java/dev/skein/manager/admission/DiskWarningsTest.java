@@ -2,7 +2,7 @@ package dev.skein.manager.admission;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.fact.ImageUsers;
+import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
@@ -125,7 +125,7 @@ class DiskWarningsTest {
     update(kept()).changes().forEach(world::change);
 
     assertThat(world.work().slot("erp", 1).getNodeId()).isEqualTo("a");
-    assertThat(new ImageUsers(world.state()).of(DIGEST))
+    assertThat(new ImageReferences(world.state()).of(DIGEST))
         .isEqualTo("the disk in the volume root on node a");
   }
 

@@ -3,7 +3,7 @@ package dev.skein.manager.stack;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.fact.ImageUsers;
+import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ChangeSets;
@@ -27,7 +27,8 @@ class StoredImagesOfStacksTest extends StackWorld {
       deployed();
     }
     world.changeLeader().passWorking(ofSeconds(5)).pass(StoredImages.GRACE.multipliedBy(2));
-    assertThat(new ImageUsers(world.state()).of(first)).isEqualTo("a kept revision of a stack");
+    assertThat(new ImageReferences(world.state()).of(first))
+        .isEqualTo("a kept revision of a stack");
     assertThat(world.state().objects(Kinds.IMAGE).size()).isEqualTo(3);
 
     commit(admission().remove(world.state(), "shop"));

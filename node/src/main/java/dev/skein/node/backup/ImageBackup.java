@@ -2,7 +2,7 @@ package dev.skein.node.backup;
 
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.file.FileTree;
-import dev.skein.manager.fact.ImageUsers;
+import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.model.ImageName;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Change;
@@ -65,7 +65,7 @@ final class ImageBackup {
       throws IOException, InterruptedException {
     present.forEach(image -> known.put(image.key(), image.record()));
     var changes = new ArrayList<Change>();
-    var users = new ImageUsers(state);
+    var users = new ImageReferences(state);
     for (var image : state.objects(Kinds.IMAGE).values()) {
       if (image.getTagsCount() == 0 && users.of(image) == null) {
         changes.add(ChangeSets.remove(Kinds.IMAGE, image.getId()));

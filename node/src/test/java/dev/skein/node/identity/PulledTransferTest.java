@@ -6,8 +6,8 @@ import com.sun.net.httpserver.HttpServer;
 import dev.skein.model.ImageName;
 import dev.skein.node.identity.TransferLab.Member;
 import dev.skein.proto.v1.Blob;
-import dev.skein.worker.registry.Registries;
-import dev.skein.worker.transfer.PulledImage;
+import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.transfer.RegistryImageSource;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -86,7 +86,7 @@ class PulledTransferTest {
         "127.0.0.1:%d/%s".formatted(registry.getAddress().getPort(), repository));
   }
 
-  private PulledImage source(Member node, String repository) throws IOException {
+  private RegistryImageSource source(Member node, String repository) throws IOException {
     var registries =
         new Registries(directory.resolve("none"), Map.of(Registries.DIRECTORIES_VARIABLE, ""));
     var remote = registries.open(name(repository), List::of, Duration.ZERO);
@@ -95,7 +95,7 @@ class PulledTransferTest {
     return source;
   }
 
-  private byte[] read(PulledImage source) throws IOException {
+  private byte[] read(RegistryImageSource source) throws IOException {
     try (var layer = source.layer(blob, 0)) {
       return layer.readAllBytes();
     }

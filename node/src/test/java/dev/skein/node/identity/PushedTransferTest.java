@@ -11,8 +11,8 @@ import dev.skein.proto.v1.Location;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
-import dev.skein.worker.registry.ImageSource;
-import dev.skein.worker.transfer.PushedImage;
+import dev.skein.worker.image.registry.ImageSource;
+import dev.skein.worker.transfer.ClusterImageSource;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -56,11 +56,11 @@ class PushedTransferTest {
     lab.close();
   }
 
-  private static PushedImage source(Member node) throws IOException {
+  private static ClusterImageSource source(Member node) throws IOException {
     return node.transfers().pushed(WEB, node.transfers().locate(WEB));
   }
 
-  private static byte[] read(PushedImage source, Blob blob) throws IOException {
+  private static byte[] read(ClusterImageSource source, Blob blob) throws IOException {
     try (source;
         var layer = source.layer(blob, 0)) {
       return layer.readAllBytes();

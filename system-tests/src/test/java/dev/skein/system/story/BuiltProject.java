@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
-import dev.skein.cli.image.Build;
+import dev.skein.cli.image.BindImage;
+import dev.skein.cli.image.BuildSpec;
 import dev.skein.cli.image.ImagePublisher;
-import dev.skein.cli.image.Shipment;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.testcluster.TestNode;
 import java.io.ByteArrayOutputStream;
@@ -81,7 +81,7 @@ final class BuiltProject {
   StoredImage build(String... platforms) throws IOException {
     output.reset();
     var build =
-        new Build(
+        new BuildSpec(
             List.of("web:1"),
             files.toString(),
             files.resolve("Dockerfile").toString(),
@@ -100,7 +100,7 @@ final class BuiltProject {
   StoredImage ship() throws IOException {
     output.reset();
     try (var client = manager.client()) {
-      return new ImagePublisher(context, client, false).ship(new Shipment("files", files));
+      return new ImagePublisher(context, client, false).ship(new BindImage("files", files));
     }
   }
 }

@@ -3,7 +3,7 @@ package dev.skein.worker.copy;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.libc.XxHash;
 import dev.skein.worker.site.Copier.Hopeless;
-import dev.skein.worker.transfer.Link;
+import dev.skein.worker.transfer.TransferStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -72,7 +72,8 @@ final class Pages implements AutoCloseable {
   ///
   /// @param names of regular files below `copy`, which nothing else changes
   /// @param compared gets the sum of the sizes of those files
-  static List<String> update(Path copy, List<String> names, Link link, LongConsumer compared)
+  static List<String> update(
+      Path copy, List<String> names, TransferStream link, LongConsumer compared)
       throws InterruptedException, ExecutionException {
     try (var threads = Rsync.threads();
         link) {
@@ -91,7 +92,7 @@ final class Pages implements AutoCloseable {
     }
   }
 
-  private static void ask(Path copy, List<String> names, Link link) throws IOException {
+  private static void ask(Path copy, List<String> names, TransferStream link) throws IOException {
     var out = new DataOutputStream(link.output(0));
     var seed = new SecureRandom().nextLong();
     out.writeLong(seed);
@@ -113,7 +114,8 @@ final class Pages implements AutoCloseable {
     out.flush();
   }
 
-  private static List<String> apply(Path copy, List<String> names, Link link, LongConsumer compared)
+  private static List<String> apply(
+      Path copy, List<String> names, TransferStream link, LongConsumer compared)
       throws IOException {
     var in = new DataInputStream(link.input());
     var updated = new ArrayList<String>();
@@ -148,7 +150,7 @@ final class Pages implements AutoCloseable {
   /// The source's part.
   ///
   /// @param bytesPerSecond 0 for no limit
-  static void serve(Path volume, Link link, long bytesPerSecond) throws IOException {
+  static void serve(Path volume, TransferStream link, long bytesPerSecond) throws IOException {
     var in = new DataInputStream(link.input());
     var out = new DataOutputStream(link.output(bytesPerSecond));
     var seed = in.readLong();

@@ -7,7 +7,7 @@ import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.Peer;
 import dev.skein.proto.v1.VolumeRequest;
-import dev.skein.worker.transfer.Link;
+import dev.skein.worker.transfer.TransferStream;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
@@ -85,7 +85,7 @@ final class Receiver {
     return new IOException("cannot copy from %s: %s".formatted(source.getName(), reason), e);
   }
 
-  void run(Peer source, Link link, RsyncOutput output, boolean live)
+  void run(Peer source, TransferStream link, RsyncOutput output, boolean live)
       throws IOException, InterruptedException {
     try (var threads = Rsync.threads();
         link;
@@ -169,13 +169,13 @@ final class Receiver {
     }
   }
 
-  private static boolean send(Socket local, Link link) throws IOException {
+  private static boolean send(Socket local, TransferStream link) throws IOException {
     Rsync.readUntil(local.getInputStream(), "\0\0");
     link.send(local.getInputStream(), 0);
     return true;
   }
 
-  private boolean receive(Link link, Socket local) throws IOException {
+  private boolean receive(TransferStream link, Socket local) throws IOException {
     var greeting = "HTTP/1.0 200 OK\r\n\r\n" + Rsync.GREETING + Rsync.ACCEPTED;
     try (Closeable _ = local::shutdownOutput) {
       local.getOutputStream().write(greeting.getBytes(UTF_8));

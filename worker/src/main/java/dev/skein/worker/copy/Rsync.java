@@ -4,7 +4,6 @@ import dev.skein.host.libc.Libc;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.site.Copier.Hopeless;
-import dev.skein.worker.transfer.Link;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
@@ -14,8 +13,9 @@ import java.util.concurrent.Executors;
 
 /// What the two ends of a copy agree on.
 ///
-/// Each node greets its own rsync in the name of the other, and only then joins it to the [Link].
-/// So the arguments that an rsync client sends to a daemon never cross the network.
+/// Each node greets its own rsync in the name of the other, and only then joins it to the
+/// [TransferStream]. So the arguments that an rsync client sends to a daemon never cross the
+/// network.
 final class Rsync {
   /// The protocol of rsync 3.2, which later versions speak too.
   static final String GREETING = "@RSYNCD: 31.0 md5\n";

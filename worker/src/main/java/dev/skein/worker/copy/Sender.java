@@ -8,7 +8,7 @@ import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.site.Copier;
-import dev.skein.worker.transfer.Link;
+import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.volume.VolumeShelf;
 import java.io.ByteArrayInputStream;
@@ -64,7 +64,7 @@ final class Sender {
     return offer;
   }
 
-  private void serve(String nodeId, VolumeRequest request, Link link) throws IOException {
+  private void serve(String nodeId, VolumeRequest request, TransferStream link) throws IOException {
     var offer = offers.get(request.getJobId());
     if (offer == null
         || !offer.job.getTargetNodeId().equals(nodeId)
@@ -80,7 +80,7 @@ final class Sender {
     private final Path volumes;
     private final String rsync;
     private final int port;
-    private @Nullable Link current;
+    private @Nullable TransferStream current;
     private boolean closed;
 
     Offer(VolumeJob job, Path volumes, String rsync, int port) {
@@ -96,7 +96,7 @@ final class Sender {
     }
 
     /// The target uses one connection at a time, so it has given up an earlier one.
-    private synchronized boolean admit(@Nullable Link link) {
+    private synchronized boolean admit(@Nullable TransferStream link) {
       if (current != null) {
         current.close();
       }
@@ -104,7 +104,7 @@ final class Sender {
       return !closed;
     }
 
-    void serve(VolumeRequest request, Link link) throws IOException {
+    void serve(VolumeRequest request, TransferStream link) throws IOException {
       if (!admit(link)) {
         return;
       }
@@ -157,7 +157,7 @@ final class Sender {
       daemon.getOutputStream().flush();
     }
 
-    private void send(String header, Process process, VolumeRequest request, Link link) {
+    private void send(String header, Process process, VolumeRequest request, TransferStream link) {
       try (var output = process.getInputStream()) {
         link.send(new ByteArrayInputStream(header.getBytes(UTF_8)), 0);
         try {

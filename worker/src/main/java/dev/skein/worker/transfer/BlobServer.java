@@ -50,7 +50,7 @@ final class BlobServer implements AutoCloseable {
     InputStream open(BlobRequest request) throws IOException;
 
     /// Takes over the connection, and returns when it is of no more use.
-    void serve(VolumeRequest request, Link link) throws IOException;
+    void serve(VolumeRequest request, TransferStream link) throws IOException;
   }
 
   private final TransferConfig config;
@@ -62,7 +62,7 @@ final class BlobServer implements AutoCloseable {
   /// The open connections, each with the time at which it is closed unless it gets on.
   private final Map<Socket, Long> deadlines = new ConcurrentHashMap<>();
 
-  private final Pacer pacer;
+  private final BandwidthLimiter pacer;
 
   /// Starts to listen.
   ///
@@ -73,7 +73,7 @@ final class BlobServer implements AutoCloseable {
     this.config = config;
     this.shelves = shelves;
     this.sent = sent;
-    pacer = new Pacer(config.bytesPerSecond(), config.nanoTime());
+    pacer = new BandwidthLimiter(config.bytesPerSecond(), config.nanoTime());
     listener = listen(config.address());
     Thread.ofPlatform().daemon().name("transfer-listener").start(this::accept);
   }
@@ -115,11 +115,11 @@ final class BlobServer implements AutoCloseable {
       deadlines.forEach(
           (socket, deadline) -> {
             if (now() - deadline > 0) {
-              Peers.closeQuietly(socket);
+              PeerConnections.closeQuietly(socket);
             }
           });
     }
-    deadlines.keySet().forEach(Peers::closeQuietly);
+    deadlines.keySet().forEach(PeerConnections::closeQuietly);
   }
 
   private void admit(Socket socket) throws IOException {
@@ -175,7 +175,7 @@ final class BlobServer implements AutoCloseable {
         }
         var request = BlobRequest.parseFrom(in.readNBytes(length));
         if (request.hasVolume()) {
-          try (var link = new Link(socket, in, out, pacer, this::gotOn)) {
+          try (var link = new TransferStream(socket, in, out, pacer, this::gotOn)) {
             shelf.serve(request.getVolume(), link);
           }
           return;
@@ -230,6 +230,6 @@ final class BlobServer implements AutoCloseable {
   /// Also breaks off the transfers that are under way.
   @Override
   public void close() {
-    Peers.closeQuietly(listener);
+    PeerConnections.closeQuietly(listener);
   }
 }

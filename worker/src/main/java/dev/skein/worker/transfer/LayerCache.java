@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 public final class LayerCache {
   private static final Logger LOG = LoggerFactory.getLogger(LayerCache.class);
 
-  /// A node that follows a download gives it up if less arrives within [Peers#SILENCE].
+  /// A node that follows a download gives it up if less arrives within [PeerConnections#SILENCE].
   private static final int FOLLOWED_BYTES_MIN = 512 << 10;
 
   private static final Duration POLL = Duration.ofMillis(10);
@@ -156,7 +156,7 @@ public final class LayerCache {
           if (!growing) {
             throw new IOException("it lacks the blob");
           }
-          if (nanoTime.getAsLong() - markedAt > Peers.SILENCE.toNanos()) {
+          if (nanoTime.getAsLong() - markedAt > PeerConnections.SILENCE.toNanos()) {
             if (sinceMark < FOLLOWED_BYTES_MIN) {
               throw new IOException("its download is too slow");
             }

@@ -17,7 +17,7 @@ import dev.skein.proto.v1.Peer;
 import dev.skein.proto.v1.TransfersGrpc;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.agent.session.LeaderCalls;
-import dev.skein.worker.registry.Registry;
+import dev.skein.worker.image.registry.Registry;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
@@ -59,7 +59,7 @@ public final class Transfers implements AutoCloseable {
   private final BlobStore store;
   private final Path tags;
   private final LayerCache cache;
-  private final Holdings holdings;
+  private final ImageReplicator holdings;
   private final LongAdder sent = new LongAdder();
   private final LongAdder received = new LongAdder();
   private final Map<String, Long> shunnedAt = new ConcurrentHashMap<>();
@@ -82,10 +82,10 @@ public final class Transfers implements AutoCloseable {
     store = BlobStore.ofWorker(directory);
     tags = directory.resolve(TAGS);
     cache = new LayerCache(directory.resolve(CACHE), config.nanoTime());
-    holdings = new Holdings(this, store, leader, config.wallClock());
+    holdings = new ImageReplicator(this, store, leader, config.wallClock());
   }
 
-  public Holdings holdings() {
+  public ImageReplicator holdings() {
     return holdings;
   }
 
@@ -145,8 +145,8 @@ public final class Transfers implements AutoCloseable {
   }
 
   /// The source of an image whose location has blobs.
-  public PushedImage pushed(ImageName name, Location location) {
-    return new PushedImage(
+  public ClusterImageSource pushed(ImageName name, Location location) {
+    return new ClusterImageSource(
         this,
         (name.tag().isEmpty() ? name : name.withDigest("")).familiar(),
         location.getBlobsList(),
@@ -154,13 +154,13 @@ public final class Transfers implements AutoCloseable {
   }
 
   /// The source of these blobs of pushed images.
-  public PushedImage pushed(String name, List<Blob> blobs) throws IOException {
-    return new PushedImage(this, name, blobs, holdersOf(blobs));
+  public ClusterImageSource pushed(String name, List<Blob> blobs) throws IOException {
+    return new ClusterImageSource(this, name, blobs, holdersOf(blobs));
   }
 
   /// The source of an image whose location says that it is shared.
-  public PulledImage pulled(ImageName name, Registry registry) {
-    return new PulledImage(this, name.fullRepository(), registry);
+  public RegistryImageSource pulled(ImageName name, Registry registry) {
+    return new RegistryImageSource(this, name.fullRepository(), registry);
   }
 
   List<Peer> holdersOf(List<Blob> blobs) throws IOException {
@@ -176,8 +176,8 @@ public final class Transfers implements AutoCloseable {
     return store;
   }
 
-  Peers peers() {
-    return new Peers(config.tls(), received);
+  PeerConnections peers() {
+    return new PeerConnections(config.tls(), received);
   }
 
   /// A monotonic clock in nanoseconds.
@@ -204,7 +204,7 @@ public final class Transfers implements AutoCloseable {
   @FunctionalInterface
   public interface VolumeSource {
     /// Answers the node whose id is in the caller's certificate.
-    void serve(String nodeId, VolumeRequest request, Link link) throws IOException;
+    void serve(String nodeId, VolumeRequest request, TransferStream link) throws IOException;
   }
 
   /// Opens the port for volumes too, and returns it.
@@ -220,8 +220,8 @@ public final class Transfers implements AutoCloseable {
   }
 
   /// Calls the source of a move.
-  public Link link(Peer source, VolumeRequest request) throws IOException {
-    return peers().link(source, request, new Pacer(0, config.nanoTime()));
+  public TransferStream link(Peer source, VolumeRequest request) throws IOException {
+    return peers().link(source, request, new BandwidthLimiter(0, config.nanoTime()));
   }
 
   /// Opens the port unless it is open, and returns it.
@@ -302,7 +302,7 @@ public final class Transfers implements AutoCloseable {
     }
 
     @Override
-    public void serve(VolumeRequest request, Link link) throws IOException {
+    public void serve(VolumeRequest request, TransferStream link) throws IOException {
       (request.getStreamValue() == 0 ? volumes : machines).serve(nodeId, request, link);
     }
 

@@ -1,9 +1,9 @@
 package dev.skein.worker.sandbox;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.worker.registry.Registries;
+import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.image.service.ImageService;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
-import dev.skein.worker.runtime.container.ImageService;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -9,7 +9,6 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Terminal;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.image.ImageTransfers;
 import dev.skein.model.ImageName;
 import java.io.IOException;
 import java.nio.file.Path;

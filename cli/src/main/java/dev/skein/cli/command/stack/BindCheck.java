@@ -9,8 +9,8 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.image.Shipment;
-import dev.skein.cli.image.ShipmentFiles;
+import dev.skein.cli.image.BindImage;
+import dev.skein.cli.image.BindImageFiles;
 import dev.skein.model.ImageName;
 import dev.skein.model.SeedManifests;
 import dev.skein.model.UserText;
@@ -67,16 +67,16 @@ final class BindCheck {
   }
 
   /// Finds out what these shipments would change.
-  void preview(List<Shipment> shipments) throws IOException {
-    for (var shipment : shipments) {
-      var seeding = shipment.seeding();
+  void preview(List<BindImage> shipments) throws IOException {
+    for (var bind : shipments) {
+      var seeding = bind.seeding();
       if (seeding == null) {
         continue;
       }
-      var manifest = SeedManifests.compress(new ShipmentFiles(shipment).manifest());
+      var manifest = SeedManifests.compress(new BindImageFiles(bind).manifest());
       if (manifest.size() > MANIFEST_BYTES_MAX) {
         context.warn(
-            shipment.source()
+            bind.source()
                 + " has too many files for a preview: its tasks' logs will name any conflicts");
         manifest = SeedManifests.compress(seeding.layout());
       }
@@ -86,14 +86,13 @@ final class BindCheck {
               .filter(each -> each.getName().equals(seeding.volume()) && !each.getNode().isEmpty())
               .toList();
       previews.addAll(found);
-      seeding.layout().getRequiredList().forEach(path -> checkCopied(shipment, path, found));
+      seeding.layout().getRequiredList().forEach(path -> checkCopied(bind, path, found));
     }
   }
 
-  private void checkCopied(Shipment shipment, String path, List<BindVolume> found) {
-    var seeding = Objects.requireNonNull(shipment.seeding());
-    var source =
-        Files.isDirectory(shipment.source()) ? shipment.source().resolve(path) : shipment.source();
+  private void checkCopied(BindImage bind, String path, List<BindVolume> found) {
+    var seeding = Objects.requireNonNull(bind.seeding());
+    var source = Files.isDirectory(bind.source()) ? bind.source().resolve(path) : bind.source();
     var shown = shown(source) + (Files.isDirectory(source) ? "/." : "");
     if (found.stream().allMatch(each -> each.getLackingList().contains(path))) {
       var node = found.isEmpty() ? "" : "--node " + found.getFirst().getNode() + " ";
@@ -103,7 +102,7 @@ final class BindCheck {
       context.warn(
           ("%s is unreadable or has more than %s: the tasks use the data in volume %s, and only"
                   + " files that git tracks are shipped")
-              .formatted(shown(source), ShipmentFiles.LIMITS, seeding.volume()));
+              .formatted(shown(source), BindImageFiles.LIMITS, seeding.volume()));
     }
   }
 
@@ -140,7 +139,7 @@ final class BindCheck {
           ("a bind that is unreadable or has more than %s can't be shipped. Stop what writes to it,"
                   + " copy it into its volume once, and deploy again (--node chooses the node):\n"
                   + "  %s")
-              .formatted(ShipmentFiles.LIMITS, String.join("\n  ", copies)));
+              .formatted(BindImageFiles.LIMITS, String.join("\n  ", copies)));
     }
     for (var volume : previews) {
       if (!volume.getProblem().isEmpty()) {

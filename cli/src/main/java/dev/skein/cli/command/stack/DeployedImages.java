@@ -10,9 +10,9 @@ import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.image.Build;
+import dev.skein.cli.image.BindImage;
+import dev.skein.cli.image.BuildSpec;
 import dev.skein.cli.image.ImagePublisher;
-import dev.skein.cli.image.Shipment;
 import dev.skein.model.ImageName;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskImages;
@@ -70,8 +70,8 @@ final class DeployedImages {
   private final EngineClient client;
   private final DeployStackRequest request;
   private final ImagePublisher publisher;
-  private final List<Build> builds;
-  private final List<Shipment> shipments;
+  private final List<BuildSpec> builds;
+  private final List<BindImage> shipments;
 
   /// By the names that the file gives the images.
   private final Map<String, StoredImage> pins = new HashMap<>();
@@ -236,7 +236,7 @@ final class DeployedImages {
   }
 
   /// The shipments of the services that are deployed.
-  List<Shipment> shipments() {
+  List<BindImage> shipments() {
     return shipments;
   }
 
@@ -248,7 +248,7 @@ final class DeployedImages {
   /// The request with [#UNKNOWN] for all images that the project makes.
   DeployStackRequest.Builder unpublished() {
     builds.forEach(build -> pins.put(build.tags().getFirst(), digest(UNKNOWN)));
-    shipments.forEach(shipment -> pins.put(shipment.tag(), digest(UNKNOWN)));
+    shipments.forEach(bind -> pins.put(bind.tag(), digest(UNKNOWN)));
     return pinned();
   }
 
@@ -258,14 +258,14 @@ final class DeployedImages {
       var current = isForced() ? null : publisher.current(build);
       pins.put(build.tags().getFirst(), current == null ? unbuilt(build) : current);
     }
-    for (var shipment : shipments) {
-      pins.put(shipment.tag(), digest(publisher.digest(shipment)));
+    for (var bind : shipments) {
+      pins.put(bind.tag(), digest(publisher.digest(bind)));
     }
     return pinned();
   }
 
   /// A new build will be for the platforms of the image that runs.
-  private StoredImage unbuilt(Build build) throws IOException {
+  private StoredImage unbuilt(BuildSpec build) throws IOException {
     var users =
         deployed().stream()
             .filter(spec -> image(spec).equals(build.tags().getFirst()))
@@ -283,8 +283,8 @@ final class DeployedImages {
   /// Builds and pushes what the cluster lacks, and returns the request.
   DeployStackRequest.Builder published() throws IOException {
     // First, because a shipment that is too large is refused quickly.
-    for (var shipment : shipments) {
-      pins.put(shipment.tag(), publisher.ship(shipment));
+    for (var bind : shipments) {
+      pins.put(bind.tag(), publisher.ship(bind));
     }
     var built = publisher.buildAll(builds, isForced());
     for (var i = 0; i < builds.size(); i++) {

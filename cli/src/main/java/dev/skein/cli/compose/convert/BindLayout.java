@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.image.Shipment;
-import dev.skein.cli.image.ShipmentFiles;
+import dev.skein.cli.image.BindImage;
+import dev.skein.cli.image.BindImageFiles;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.SeedManifest;
 import java.nio.file.Files;
@@ -39,7 +39,7 @@ final class BindLayout {
     for (var bind : this.binds.descendingSet()) {
       var apart = new HashSet<>(oversized);
       apart.addAll(volumesIn(bind));
-      if (!ShipmentFiles.fits(bind, apart)) {
+      if (!BindImageFiles.fits(bind, apart)) {
         oversized.add(bind);
         if (home(bind) == null) {
           roots.add(bind);
@@ -120,11 +120,11 @@ final class BindLayout {
 
   /// Where a path lies in the volume of `root`.
   String subpath(Path root, Path path) {
-    return isFile(root) ? Shipment.FILE : root.relativize(path).toString();
+    return isFile(root) ? BindImage.FILE : root.relativize(path).toString();
   }
 
   /// What the seed of a volume brings: only what some service mounts.
-  Shipment.Seeding seeding(Path root) {
+  BindImage.Seeding seeding(Path root) {
     var relative = project().relativize(root).toString();
     var layout = SeedManifest.newBuilder().setPath(relative.isEmpty() ? "." : relative);
     var mounted = new TreeSet<Path>();
@@ -155,6 +155,6 @@ final class BindLayout {
         layout.addMountDirectories(subpath);
       }
     }
-    return new Shipment.Seeding(volume(root), project(), parts, holes, layout.build());
+    return new BindImage.Seeding(volume(root), project(), parts, holes, layout.build());
   }
 }

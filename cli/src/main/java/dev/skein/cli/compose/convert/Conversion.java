@@ -3,8 +3,8 @@ package dev.skein.cli.compose.convert;
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.image.Build;
-import dev.skein.cli.image.Shipment;
+import dev.skein.cli.image.BindImage;
+import dev.skein.cli.image.BuildSpec;
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.StackContent;
@@ -15,13 +15,13 @@ import java.util.regex.Pattern;
 
 /// A project as a stack.
 ///
-/// @param content names a built image by its [Build]'s first tag, and shipped files by their
-///     [Shipment]'s tag
+/// @param content names a built image by its [BuildSpec]'s first tag, and shipped files by their
+///     [BindImage]'s tag
 /// @param pullPeriods how long services keep the digest of a tag, by their full names
 public record Conversion(
     StackContent content,
-    List<Build> builds,
-    List<Shipment> shipments,
+    List<BuildSpec> builds,
+    List<BindImage> shipments,
     Map<String, Duration> pullPeriods) {
   /// The label by which both clients find the objects of a stack.
   public static final String STACK_LABEL = "com.docker.stack.namespace";

@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.framework.Failures;
-import dev.skein.cli.image.Shipment;
-import dev.skein.cli.image.ShipmentFiles;
+import dev.skein.cli.image.BindImage;
+import dev.skein.cli.image.BindImageFiles;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
@@ -45,7 +45,7 @@ final class RelativeBinds {
   private final String outdated;
   private final @Nullable BindLayout layout;
   private final Set<Path> written = new HashSet<>();
-  private final Map<Path, Shipment> shipments = new LinkedHashMap<>();
+  private final Map<Path, BindImage> shipments = new LinkedHashMap<>();
   private final Set<String> mounted = new TreeSet<>();
   private final Set<String> kept = new TreeSet<>();
 
@@ -72,7 +72,7 @@ final class RelativeBinds {
         .toList();
   }
 
-  List<Shipment> shipments() {
+  List<BindImage> shipments() {
     return List.copyOf(shipments.values());
   }
 
@@ -88,7 +88,7 @@ final class RelativeBinds {
       var shipment = ship(source, null);
       mount.setType(MountType.MOUNT_TYPE_IMAGE).setSource(shipment.tag());
       if (kind == Kind.FILE) {
-        mount.getImageOptionsBuilder().setSubpath(Shipment.FILE);
+        mount.getImageOptionsBuilder().setSubpath(BindImage.FILE);
       }
       if (layout != null && hasPrivateFiles(bind, shipment)) {
         mount.getImageOptionsBuilder().setOwnPrivateFiles(true);
@@ -148,15 +148,15 @@ final class RelativeBinds {
     return mount.getVolumeOptionsBuilder().putAllLabels(namespace.labels(Map.of()));
   }
 
-  private Shipment ship(Path source, Shipment.@Nullable Seeding seeding) {
+  private BindImage ship(Path source, BindImage.@Nullable Seeding seeding) {
     var tag = Namespace.slug(namespace.stack(), "stack") + "-files:" + name(relative(source));
     return shipments.computeIfAbsent(
-        source, _ -> new Shipment(tag, source, layout != null, seeding));
+        source, _ -> new BindImage(tag, source, layout != null, seeding));
   }
 
-  private static boolean hasPrivateFiles(Setting bind, Shipment shipment) {
+  private static boolean hasPrivateFiles(Setting bind, BindImage shipment) {
     try {
-      return new ShipmentFiles(shipment).hasPrivateFiles();
+      return new BindImageFiles(shipment).hasPrivateFiles();
     } catch (IOException e) {
       bind.error(Failures.message(e));
       return false;

@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.image.Build;
+import dev.skein.cli.image.BuildSpec;
 import dev.skein.cli.option.ContainerTypes;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.GoDuration;
@@ -27,10 +27,10 @@ final class StackBuilds {
 
   private final Namespace namespace;
   private final Setting root;
-  private final List<Build> builds = new ArrayList<>();
+  private final List<BuildSpec> builds = new ArrayList<>();
 
   /// The builds by each of their tags.
-  private final Map<ImageName, Build> byTag = new HashMap<>();
+  private final Map<ImageName, BuildSpec> byTag = new HashMap<>();
 
   StackBuilds(Namespace namespace, Setting root) {
     this.namespace = namespace;
@@ -75,7 +75,7 @@ final class StackBuilds {
     return weeks.plusNanos(parts.group(2).isEmpty() ? 0 : GoDuration.parseWithDays(parts.group(2)));
   }
 
-  List<Build> builds() {
+  List<BuildSpec> builds() {
     return List.copyOf(builds);
   }
 
@@ -148,7 +148,7 @@ final class StackBuilds {
     builds.add(build);
   }
 
-  private Build build(Setting service, List<String> tags) {
+  private BuildSpec build(Setting service, List<String> tags) {
     var given = service.get("build");
     var args = new TreeMap<String, String>();
     given.get("args").entries().stream()
@@ -164,7 +164,7 @@ final class StackBuilds {
         service.get("pull_policy").text().equals("build")
             || given.get("no_cache").isTrue()
             || given.get("pull").isTrue();
-    return new Build(
+    return new BuildSpec(
         tags,
         given.get("context").text(),
         dockerfile(given),
@@ -202,20 +202,20 @@ final class StackBuilds {
     return files.stream().filter(Files::exists).findFirst().orElse(files.getFirst()).toString();
   }
 
-  private Map<String, Build.Secret> secrets(Setting list) {
-    var secrets = new TreeMap<String, Build.Secret>();
+  private Map<String, BuildSpec.Secret> secrets(Setting list) {
+    var secrets = new TreeMap<String, BuildSpec.Secret>();
     for (var given : list.items()) {
       var source = given.get("source").text();
       var id = given.get("target").textOr(source);
       var declared = root.get("secrets").get(source);
       if (declared.get("file").isSet()) {
         var file = namespace.project().directory().resolve(declared.get("file").text());
-        secrets.put(id, new Build.Secret.InFile(file));
+        secrets.put(id, new BuildSpec.Secret.InFile(file));
       } else if (declared.get("environment").isSet()) {
         declared
             .get("environment")
             .read(name -> StackFiles.variable(namespace, name))
-            .ifPresent(value -> secrets.put(id, new Build.Secret.Given(value)));
+            .ifPresent(value -> secrets.put(id, new BuildSpec.Secret.Given(value)));
       } else {
         given.error(
             "a build runs on the client: declare '" + source + "' with file or environment");

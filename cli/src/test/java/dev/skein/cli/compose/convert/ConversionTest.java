@@ -7,8 +7,8 @@ import com.google.protobuf.TextFormat;
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
-import dev.skein.cli.image.Build;
-import dev.skein.cli.image.Shipment;
+import dev.skein.cli.image.BindImage;
+import dev.skein.cli.image.BuildSpec;
 import dev.skein.model.ComposeOnly;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.ContainerSpec;
@@ -534,7 +534,7 @@ class ConversionTest {
         .hasSize(2)
         .last()
         .isEqualTo(
-            new Build(
+            new BuildSpec(
                 List.of("shop-own:latest"),
                 context,
                 context + "/Dockerfile",
@@ -542,7 +542,7 @@ class ConversionTest {
                 Map.of("TOKEN", "hush"),
                 Map.of("base", "docker-image://app"),
                 List.of(),
-                Map.of("token", new Build.Secret.Given("hush")),
+                Map.of("token", new BuildSpec.Secret.Given("hush")),
                 List.of("--target=test", "--ssh=key=/id"),
                 false));
     assertThat(Stream.of("a", "b", "c", "Own").map(key -> converted.container(key).getImage()))
@@ -607,7 +607,7 @@ class ConversionTest {
     var converted = convert(yaml);
     var shipments = converted.conversion().shipments();
     assertThat(shipments)
-        .extracting(Shipment::source)
+        .extracting(BindImage::source)
         .containsExactly(
             directory.resolve("nginx.conf"),
             directory.resolve("site"),
@@ -621,7 +621,7 @@ class ConversionTest {
             MountSpec::getReadOnly,
             mount -> mount.getImageOptions().getSubpath() + mount.getVolumeOptions().getSeedImage())
         .containsExactly(
-            tuple(MountType.MOUNT_TYPE_IMAGE, shipments.get(0).tag(), true, Shipment.FILE),
+            tuple(MountType.MOUNT_TYPE_IMAGE, shipments.get(0).tag(), true, BindImage.FILE),
             tuple(MountType.MOUNT_TYPE_IMAGE, shipments.get(1).tag(), true, ""),
             // Other names would part users from their data.
             tuple(MountType.MOUNT_TYPE_VOLUME, "shop_certs-5c99e9c5", true, shipments.get(2).tag()),

@@ -7,12 +7,12 @@ import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Message;
 import dev.skein.api.backend.ControlClient;
+import dev.skein.api.endpoint.image.ProcessImage;
+import dev.skein.api.endpoint.image.RegistryEndpoints;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Failures;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.route.image.ProcessImage;
-import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.model.ImageName;
 import dev.skein.model.Mode;
 import dev.skein.model.RuntimeKind;
@@ -30,7 +30,7 @@ import io.grpc.StatusException;
 import java.util.List;
 
 /// Changes single settings of a service or a node: reads its spec, edits it and writes it back.
-public record SettingEndpoints(ControlClient control, RegistryRoutes registry) {
+public record SettingEndpoints(ControlClient control, RegistryEndpoints registry) {
   private static final int ATTEMPTS_MAX = 20;
 
   public List<Operation<?, ?>> operations() {
@@ -89,7 +89,7 @@ public record SettingEndpoints(ControlClient control, RegistryRoutes registry) {
             .setVersion(service.getVersion())
             .setSpec(ProcessImage.normalized(spec.build()))
             .setRollback(change.getRollBack())
-            .setRegistryAuth(RegistryRoutes.auth(request));
+            .setRegistryAuth(RegistryEndpoints.auth(request));
     var updated = control.call().updateService(update.build());
     request.answerAt(updated.getVersion().getIndex());
     return result.addAllWarnings(updated.getWarningsList()).build();
@@ -119,7 +119,7 @@ public record SettingEndpoints(ControlClient control, RegistryRoutes registry) {
       task.getPlacementBuilder().clearPlatforms();
     }
     try {
-      var found = registry.resolve(image, RegistryRoutes.auth(request));
+      var found = registry.resolve(image, RegistryEndpoints.auth(request));
       task.getContainerSpecBuilder()
           .setImage(ImageName.parse(image).withDigest(found.getDigest()).familiar());
       task.getPlacementBuilder().addAllPlatforms(found.getPlatformsList());

@@ -10,6 +10,7 @@ import dev.skein.api.backend.Host;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.ServiceNames;
+import dev.skein.api.endpoint.image.ImageEndpoints;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Client;
 import dev.skein.api.http.Response;
@@ -19,7 +20,6 @@ import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
-import dev.skein.api.route.image.ImageRoutes;
 import dev.skein.api.route.log.LineFrames;
 import dev.skein.api.route.log.LogStream;
 import dev.skein.api.route.service.TaskRoutes;
@@ -130,7 +130,7 @@ public record ContainerRoutes(
       throw ApiException.badRequest("the platform " + platform + " is not this node's");
     }
     var config = request.body();
-    ImageRoutes.unpackStored(node, config.getImage());
+    ImageEndpoints.unpackStored(node, config.getImage());
     var id = containers.newId();
     var name = request.query("name", names.next() + "-" + id.substring(0, 4));
     containers

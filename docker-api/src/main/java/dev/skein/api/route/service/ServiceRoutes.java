@@ -9,6 +9,8 @@ import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.ServiceNames;
+import dev.skein.api.endpoint.image.ProcessImage;
+import dev.skein.api.endpoint.image.RegistryEndpoints;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
@@ -16,8 +18,6 @@ import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
 import dev.skein.api.operation.WarningsReply;
-import dev.skein.api.route.image.ProcessImage;
-import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.api.route.log.LogStream;
 import dev.skein.model.Features;
 import dev.skein.model.ServiceCounts;
@@ -146,7 +146,7 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
     var asked =
         CreateServiceRequest.newBuilder()
             .setSpec(forLeader(request.body()))
-            .setRegistryAuth(RegistryRoutes.auth(request));
+            .setRegistryAuth(RegistryEndpoints.auth(request));
     var created =
         asked.getSpec().getName().isEmpty()
             ? createWithGeneratedName(asked)
@@ -176,7 +176,7 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
   private UpdateWarnings update(ApiRequest<ServiceSpec> request) throws StatusException {
     var update =
         change(request)
-            .setRegistryAuth(RegistryRoutes.auth(request))
+            .setRegistryAuth(RegistryEndpoints.auth(request))
             .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS));
     var rollback = request.query("rollback");
     if (rollback == null || rollback.equals("none")) {
@@ -194,7 +194,7 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
         UpdateServiceRequest.newBuilder()
             .setRef(request.parameter("id"))
             .setSpec(forLeader(request.body()))
-            .setRegistryAuth(RegistryRoutes.auth(request));
+            .setRegistryAuth(RegistryEndpoints.auth(request));
     var warnings = control.call().previewServiceUpdate(update.build()).getWarningsList();
     return UpdateWarnings.newBuilder().addAllWarnings(warnings).build();
   }

@@ -6,10 +6,10 @@ import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
+import dev.skein.api.endpoint.image.ProcessImage;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.route.image.ProcessImage;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;

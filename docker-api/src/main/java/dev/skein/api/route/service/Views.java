@@ -2,8 +2,8 @@ package dev.skein.api.route.service;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
+import dev.skein.api.endpoint.image.ProcessImage;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.api.route.image.ProcessImage;
 import dev.skein.api.route.network.NetworkViews;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;

@@ -6,9 +6,9 @@ import static dev.skein.api.operation.Operation.operation;
 import com.google.protobuf.Empty;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
+import dev.skein.api.endpoint.image.ImageEndpoints;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.route.container.ContainerViews;
-import dev.skein.api.route.image.ImageRoutes;
 import dev.skein.proto.v1.ContainersGrpc;
 import dev.skein.proto.v1.DiskUsage;
 import dev.skein.proto.v1.ImageQuery;
@@ -37,7 +37,7 @@ public record Inventory(LocalContainers containers, LocalNode node, InstantSourc
   }
 
   private DiskUsage diskUsage(Channel local) throws StatusException {
-    var images = ImageRoutes.summaries(local, ImageQuery.getDefaultInstance());
+    var images = ImageEndpoints.summaries(local, ImageQuery.getDefaultInstance());
     var usage = DiskUsage.newBuilder().addAllImages(images);
     for (var container : containers.all()) {
       usage.addContainers(ContainerViews.summary(container, clock.instant()));

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.loop;
 
+import dev.skein.manager.image.plan.ImagePlanner;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.allocate.AddressPlanner;
@@ -7,7 +8,6 @@ import dev.skein.manager.plan.allocate.AllocatePlanner;
 import dev.skein.manager.plan.claim.ClaimPlanner;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.plan.cluster.RotationPlanner;
-import dev.skein.manager.plan.image.ImagePlanner;
 import dev.skein.manager.plan.reap.ReapPlanner;
 import dev.skein.manager.plan.reap.VersionPlanner;
 import dev.skein.manager.plan.rearrange.RearrangePlanner;

@@ -42,7 +42,7 @@ import java.util.function.Predicate;
 
 /// A dispatcher's core on simulated time over a store without Raft: proposals are committed, and
 /// commits fed back, as soon as they are made, unless the world is told to hold them.
-final class DispatchWorld {
+public final class DispatchWorld {
 
   static final Duration PERIOD = Duration.ofSeconds(1);
   private static final int SET_MAX = 10_000;
@@ -87,13 +87,13 @@ final class DispatchWorld {
     change(create(Object.newBuilder().setCluster(Cluster.newBuilder().setId("c"))));
   }
 
-  void node(String id, NodeState state) {
+  public void node(String id, NodeState state) {
     var status = NodeStatus.newBuilder().setState(state).setAddr(addressOf(id));
     change(create(Object.newBuilder().setNode(Node.newBuilder().setId(id).setStatus(status))));
   }
 
   /// Node n7 is at 10.0.0.7.
-  static String addressOf(String node) {
+  public static String addressOf(String node) {
     return "10.0.0." + node.substring(1);
   }
 
@@ -148,7 +148,7 @@ final class DispatchWorld {
     change(ChangeSets.desire(task, desired).toBuilder());
   }
 
-  void remove(Kind<?> kind, String id) {
+  public void remove(Kind<?> kind, String id) {
     change(ChangeSets.remove(kind, id).toBuilder());
   }
 
@@ -156,7 +156,7 @@ final class DispatchWorld {
     return Change.newBuilder().setCreate(object);
   }
 
-  void change(Change.Builder change) {
+  public void change(Change.Builder change) {
     store.commit(ChangeSet.newBuilder().addChanges(change).build());
     settle();
   }
@@ -188,7 +188,7 @@ final class DispatchWorld {
             .addAllTasks(List.of(tasks)));
   }
 
-  long open(String node, AgentHello.Builder hello) {
+  public long open(String node, AgentHello.Builder hello) {
     var session = ++sessions;
     sent.put(session, new ArrayList<>());
     perform(core.opened(session, node, hello.build(), now));
@@ -321,12 +321,12 @@ final class DispatchWorld {
 
   // ---- What agents were told
 
-  List<DispatcherMessage> sentTo(long session) {
+  public List<DispatcherMessage> sentTo(long session) {
     return sent.getOrDefault(session, List.of());
   }
 
   /// Forgets what was sent so far.
-  void forgetSent() {
+  public void forgetSent() {
     sent.values().forEach(List::clear);
   }
 

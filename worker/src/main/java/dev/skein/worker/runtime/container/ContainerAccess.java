@@ -4,6 +4,7 @@ import dev.skein.host.file.Rebinding;
 import dev.skein.host.process.Pipe;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.TerminalSize;
+import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.DockerSocket;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
@@ -120,7 +121,7 @@ public final class ContainerAccess {
         merged, HostFiles.hostname(merged.id(), OciSpec.container(merged), null));
   }
 
-  private Image image(String ref) throws IOException {
+  private UnpackedImage image(String ref) throws IOException {
     var image = runtime.images().local(ref);
     if (image == null) {
       throw new NoSuchFileException("No such image: " + ref);

@@ -8,6 +8,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.TerminalSize;
+import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.Stdio;
 import dev.skein.worker.runtime.UserCommand;

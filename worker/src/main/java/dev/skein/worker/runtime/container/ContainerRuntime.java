@@ -16,7 +16,10 @@ import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.RegistryAuth;
-import dev.skein.worker.registry.Registries;
+import dev.skein.worker.containerd.ContainerdException;
+import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.image.store.ImageStore;
+import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
@@ -180,7 +183,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   }
 
   /// Sets where the login for a task's image comes from, by the task's id.
-  void useLogins(Function<String, RegistryAuth> source) {
+  public void useLogins(Function<String, RegistryAuth> source) {
     logins = source;
   }
 
@@ -190,16 +193,16 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   }
 
   /// Null outside a swarm.
-  @Nullable Transfers transfers() {
+  public @Nullable Transfers transfers() {
     return transfers;
   }
 
   /// Whether this node has ever used containerd for an image.
-  boolean hasImages() {
+  public boolean hasImages() {
     return Files.exists(socketNote);
   }
 
-  synchronized ImageStore images() throws IOException {
+  public synchronized ImageStore images() throws IOException {
     if (images == null) {
       // First, so that a node without containerd leaves nothing that needs one to be removed.
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
@@ -214,7 +217,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   public Fetched fetch(String taskId, List<String> names, Consumer<String> progress)
       throws IOException {
     var home = ImageName.parse(names.getFirst()).host();
-    var fetched = new HashMap<String, Image>();
+    var fetched = new HashMap<String, UnpackedImage>();
     for (var name : names) {
       // The task's login is for the registry of its own image, and no other may see it.
       var atHome = ImageName.parse(name).host().equals(home);
@@ -233,10 +236,14 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   ///
   /// @param spec with the defaults of its image
   record Furnished(
-      TaskSpec spec, Image image, ContainerUser user, List<Mount> files, TaskMounts mounts) {}
+      TaskSpec spec,
+      UnpackedImage image,
+      ContainerUser user,
+      List<Mount> files,
+      TaskMounts mounts) {}
 
   /// @param fetched has the images of its mounts, by name
-  private Furnished prepare(TaskSpec whole, Image image, Map<String, Image> fetched)
+  private Furnished prepare(TaskSpec whole, UnpackedImage image, Map<String, UnpackedImage> fetched)
       throws RuntimeRejection, IOException {
     var id = whole.id();
     if (has(id)) {
@@ -272,7 +279,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
 
   /// Prepares a one-off container. One that has ended or was prepared before keeps its files and
   /// log.
-  Furnished prepareOneOff(TaskSpec spec, Image image) throws RuntimeRejection, IOException {
+  Furnished prepareOneOff(TaskSpec spec, UnpackedImage image) throws RuntimeRejection, IOException {
     var id = spec.id();
     var whole = OciSpec.merge(spec, image);
     if (has(id)
@@ -284,7 +291,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   }
 
   private Furnished furnish(
-      TaskSpec merged, Image image, List<Mount> files, Map<MountSpec, MountedImage> mounted)
+      TaskSpec merged, UnpackedImage image, List<Mount> files, Map<MountSpec, MountedImage> mounted)
       throws RuntimeRejection, IOException {
     var layers = ContainerUser.layers(files);
     var whole =

@@ -3,6 +3,7 @@ package dev.skein.worker.runtime.container;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.process.Signal;
+import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.StartedTask;

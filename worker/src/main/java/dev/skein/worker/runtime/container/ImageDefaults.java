@@ -8,6 +8,7 @@ import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
+import dev.skein.worker.image.store.UnpackedImage;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
@@ -21,7 +22,7 @@ final class ImageDefaults {
 
   private ImageDefaults() {}
 
-  static ContainerSpec fill(ContainerSpec spec, Image image) {
+  static ContainerSpec fill(ContainerSpec spec, UnpackedImage image) {
     var filled = spec.toBuilder();
     if (image.config().get("Healthcheck") instanceof JsonObject check) {
       filled.setHealthcheck(healthcheck(spec.getHealthcheck(), check));

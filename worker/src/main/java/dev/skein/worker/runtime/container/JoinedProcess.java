@@ -6,6 +6,7 @@ import dev.skein.host.cgroup.Containment;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
+import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.TaskRuntime;

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
+import dev.skein.worker.image.store.ImageStore;
 import dev.skein.worker.volume.DiskBase;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -10,6 +10,7 @@ import dev.skein.model.ContainerSettings;
 import dev.skein.model.Mounts;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Provisions.Network;
 import dev.skein.worker.runtime.RuntimeRejection;
@@ -38,7 +39,7 @@ final class OciSpec {
 
   /// The task as its image and its service together have it: command, directory, stop signal and
   /// user are all there afterwards.
-  static TaskSpec merge(TaskSpec task, Image given) throws RuntimeRejection {
+  static TaskSpec merge(TaskSpec task, UnpackedImage given) throws RuntimeRejection {
     var image = container(task).getSystem() ? SystemContainer.booted(given) : given;
     var nanoCpus = task.limits().nanoCpus();
     if (nanoCpus > 0 && nanoCpus < Limits.MIN_NANO_CPUS) {
@@ -73,7 +74,7 @@ final class OciSpec {
         checked(options, image));
   }
 
-  private static ContainerOptions checked(ContainerOptions options, Image image)
+  private static ContainerOptions checked(ContainerOptions options, UnpackedImage image)
       throws RuntimeRejection {
     try {
       var spec = ImageDefaults.fill(options.spec(), image);
@@ -105,7 +106,7 @@ final class OciSpec {
     return task.withEnv(overridden(environment, task));
   }
 
-  private static Map<String, String> environment(TaskSpec task, Image image) {
+  private static Map<String, String> environment(TaskSpec task, UnpackedImage image) {
     var environment = new LinkedHashMap<String, String>();
     for (var variable : image.list("Env")) {
       var parts = variable.split("=", 2);
@@ -121,7 +122,7 @@ final class OciSpec {
     return environment;
   }
 
-  private static Signal stopSignal(TaskSpec task, ContainerOptions options, Image image)
+  private static Signal stopSignal(TaskSpec task, ContainerOptions options, UnpackedImage image)
       throws RuntimeRejection {
     var own = image.text("StopSignal");
     if (!options.spec().getStopSignal().isEmpty() || own.isEmpty()) {

@@ -10,6 +10,7 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.TmpfsOption;
 import dev.skein.proto.v1.TmpfsOptions;
+import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Provisions.Bind;
 import dev.skein.worker.runtime.TaskSpec;
@@ -68,7 +69,7 @@ final class SystemContainer {
 
   /// The image without what it says for a single program, and without volumes where the system has
   /// its own mounts.
-  static Image booted(Image image) {
+  static UnpackedImage booted(UnpackedImage image) {
     var config = image.config().deepCopy();
     List.of("Entrypoint", "User").forEach(config::remove);
     config.add("Cmd", OciJson.array(List.of(INIT)));
@@ -76,7 +77,7 @@ final class SystemContainer {
       var own = List.of(CGROUPS, Path.of("/run"), Path.of("/run/lock"), Path.of("/tmp"));
       volumes.keySet().removeIf(path -> own.contains(Path.of("/", path).normalize()));
     }
-    return new Image(image.name(), image.snapshot(), config);
+    return new UnpackedImage(image.name(), image.snapshot(), config);
   }
 
   /// The task with a console, the directories that a system expects in memory, and what stops its
@@ -84,7 +85,8 @@ final class SystemContainer {
   ///
   /// @param task as [OciSpec#merge] returned it
   /// @param layers the container's root, the highest layer first
-  static TaskSpec complete(TaskSpec task, Image image, List<Path> layers) throws IOException {
+  static TaskSpec complete(TaskSpec task, UnpackedImage image, List<Path> layers)
+      throws IOException {
     var given = OciSpec.container(task);
     // runc makes the terminal /dev/console.
     var spec = given.toBuilder().setTty(true);

@@ -3,6 +3,7 @@ package dev.skein.worker.runtime.container;
 import dev.skein.containerd.Mount;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.TaskServices;
@@ -25,7 +26,7 @@ record SystemRoots(
     Engine engine, VolumeStore volumes, TaskServices services, Map<String, ContainerTask> tasks) {
 
   /// Takes the volume of a task's kept root, if it has one.
-  void prepare(TaskSpec spec, Image image) throws IOException, RuntimeRejection {
+  void prepare(TaskSpec spec, UnpackedImage image) throws IOException, RuntimeRejection {
     for (var mount : OciSpec.container(spec).getMountsList()) {
       if (Vms.isKept(mount)) {
         var request =
@@ -41,7 +42,7 @@ record SystemRoots(
     }
   }
 
-  private Path checked(String volume, Image image) throws IOException, RuntimeRejection {
+  private Path checked(String volume, UnpackedImage image) throws IOException, RuntimeRejection {
     var data = Path.of(volumes.get(volume).getMountpoint());
     var base = DiskBase.of(data);
     if (base == null && !volumes.disks().isEmpty(volume)) {
@@ -55,7 +56,7 @@ record SystemRoots(
   }
 
   /// The root of a container that starts now: its files, with the volume as their highest layer.
-  List<Mount> mounts(TaskSpec spec, Image image, List<Mount> files)
+  List<Mount> mounts(TaskSpec spec, UnpackedImage image, List<Mount> files)
       throws IOException, RuntimeRejection {
     var volume = Vms.keptVolume(OciSpec.container(spec));
     if (volume.isEmpty()) {

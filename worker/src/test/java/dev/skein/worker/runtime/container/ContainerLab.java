@@ -48,9 +48,9 @@ public final class ContainerLab {
   public final String image;
 
   /// Its one layer.
-  final Path layer;
+  public final Path layer;
 
-  final PrivateContainerd containerd;
+  public final PrivateContainerd containerd;
   private ContainerRuntime runtime;
 
   public ContainerLab() throws Exception {
@@ -78,7 +78,7 @@ public final class ContainerLab {
     containerd.server().kill();
   }
 
-  ContainerRuntimeConfig config() {
+  public ContainerRuntimeConfig config() {
     return new ContainerRuntimeConfig(
         directory.resolve("tasks"),
         directory.resolve("volumes"),
@@ -147,21 +147,21 @@ public final class ContainerLab {
   }
 
   /// Packs a directory as a layer.
-  Path pack(Path files, String name) throws Exception {
+  public Path pack(Path files, String name) throws Exception {
     return Files.move(
         Layers.pack(files), directory.resolve(name + ".tar"), StandardCopyOption.REPLACE_EXISTING);
   }
 
-  static TaskSpec task(String id, String image, String... command) {
+  public static TaskSpec task(String id, String image, String... command) {
     return TaskSpec.of(id, List.of(command))
         .withContainer(ContainerOptions.of(ContainerSpec.newBuilder().setImage(image).build()));
   }
 
-  TaskRuntime.Prepared prepare(TaskSpec spec, Consumer<String> progress) throws Exception {
+  public TaskRuntime.Prepared prepare(TaskSpec spec, Consumer<String> progress) throws Exception {
     return runtime.fetch(spec.id(), TaskImages.of(OciSpec.container(spec)), progress).prepare(spec);
   }
 
-  RunningTask run(TaskSpec spec) throws Exception {
+  public RunningTask run(TaskSpec spec) throws Exception {
     return run(spec, Provisions.of(null));
   }
 
@@ -200,11 +200,11 @@ public final class ContainerLab {
     }
   }
 
-  static Exit exitOf(RunningTask task) throws Exception {
+  public static Exit exitOf(RunningTask task) throws Exception {
     return task.exit().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 
-  List<String> lines(String id) throws Exception {
+  public List<String> lines(String id) throws Exception {
     var lines = new ArrayList<String>();
     try (var reader = runtime.logs(id, LogOptions.ALL)) {
       for (LogEntry entry = reader.next(); entry != null; entry = reader.next()) {

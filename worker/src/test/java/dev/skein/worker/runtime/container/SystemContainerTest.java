@@ -9,6 +9,7 @@ import com.google.protobuf.TextFormat;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.MountSpec;
+import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.SystemContainer.Layout;
@@ -26,7 +27,8 @@ class SystemContainerTest {
   @TempDir Path root;
 
   private TaskSpec task(String config, String settings, String... command) throws Exception {
-    var image = new Image("old@sha256:0", "", JsonParser.parseString(config).getAsJsonObject());
+    var image =
+        new UnpackedImage("old@sha256:0", "", JsonParser.parseString(config).getAsJsonObject());
     var spec = TextFormat.parse("system: true " + settings, ContainerSpec.class);
     var task = TaskSpec.of("old", List.of(command)).withContainer(ContainerOptions.of(spec));
     return SystemContainer.complete(OciSpec.merge(task, image), image, List.of(root));

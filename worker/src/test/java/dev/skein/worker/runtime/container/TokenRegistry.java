@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /// Stands before a registry as the large ones do: it wants a token, breaks off the first download
 /// of each layer, and sends further ones to where the files are.
-final class TokenRegistry implements AutoCloseable {
+public final class TokenRegistry implements AutoCloseable {
 
   private static final int PORTION_BYTES = 1_500_000;
 
@@ -24,15 +24,15 @@ final class TokenRegistry implements AutoCloseable {
   private final Set<String> begun = ConcurrentHashMap.newKeySet();
 
   /// How often somebody has asked for a token.
-  final AtomicInteger tokens = new AtomicInteger();
+  public final AtomicInteger tokens = new AtomicInteger();
 
   /// The parameters of the last request for a token.
-  volatile String asked = "";
+  public volatile String asked = "";
 
   /// Expires when a download breaks off.
   private volatile String valid = "token";
 
-  TokenRegistry(PrivateRegistry registry) throws IOException {
+  public TokenRegistry(PrivateRegistry registry) throws IOException {
     this.registry = registry;
     server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     server.createContext("/token", this::token);
@@ -40,7 +40,7 @@ final class TokenRegistry implements AutoCloseable {
     server.start();
   }
 
-  String host() {
+  public String host() {
     return "127.0.0.1:" + server.getAddress().getPort();
   }
 

@@ -10,7 +10,7 @@ import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.runtime.vm.Disk;
 import dev.skein.worker.runtime.vm.Machine;
-import dev.skein.worker.transfer.Link;
+import dev.skein.worker.transfer.TransferStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.StandardProtocolFamily;
@@ -54,7 +54,7 @@ final class Departure implements AutoCloseable {
   private final Streams streams = new Streams();
   private final Events events = new Events();
   private final Set<String> opened = ConcurrentHashMap.newKeySet();
-  private volatile @Nullable Link control;
+  private volatile @Nullable TransferStream control;
   private volatile boolean finishing;
   private volatile boolean released;
 
@@ -79,7 +79,7 @@ final class Departure implements AutoCloseable {
   }
 
   /// Returns when the connection is of no more use.
-  void serve(VolumeRequest request, Link link) throws IOException {
+  void serve(VolumeRequest request, TransferStream link) throws IOException {
     var stream = request.getStream();
     var name = stream + " " + request.getVolume() + " " + request.getDisk();
     try {
@@ -97,7 +97,7 @@ final class Departure implements AutoCloseable {
     } catch (IOException e) {
       var why = Objects.requireNonNullElse(e.getMessage(), "the connection has ended");
       events.fail(
-          stream == MachineStream.MACHINE_STREAM_CONTROL && !(e instanceof Link.Refusal)
+          stream == MachineStream.MACHINE_STREAM_CONTROL && !(e instanceof TransferStream.Refusal)
               ? "the target does not answer: " + why
               : why);
       link.end(why);
@@ -111,7 +111,7 @@ final class Departure implements AutoCloseable {
         .orElseThrow(() -> new IOException("the machine has no such disk"));
   }
 
-  private void offer(Link link) throws IOException {
+  private void offer(TransferStream link) throws IOException {
     control = link;
     var offer = MachineOffer.newBuilder().setSeed(ByteString.copyFrom(machine.seed()));
     for (var disk : machine.disks()) {
@@ -125,7 +125,7 @@ final class Departure implements AutoCloseable {
     link.receive(OutputStream.nullOutputStream());
   }
 
-  private void sendFiles(VolumeRequest request, Link link) throws IOException {
+  private void sendFiles(VolumeRequest request, TransferStream link) throws IOException {
     var name = request.getVolume();
     if (!job.getVolumesList().contains(name)) {
       throw new IOException("the job has no such volume");
@@ -146,7 +146,7 @@ final class Departure implements AutoCloseable {
     link.receive(OutputStream.nullOutputStream());
   }
 
-  private void relay(Link link, String name) throws IOException {
+  private void relay(TransferStream link, String name) throws IOException {
     var path = machine.exchange().resolve(name);
     Files.deleteIfExists(path);
     try (var listener = streams.add(ServerSocketChannel.open(StandardProtocolFamily.UNIX))) {

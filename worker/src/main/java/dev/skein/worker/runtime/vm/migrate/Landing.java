@@ -14,7 +14,7 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.vm.Disk;
 import dev.skein.worker.runtime.vm.Machine;
 import dev.skein.worker.runtime.vm.VmRuntime;
-import dev.skein.worker.transfer.Link;
+import dev.skein.worker.transfer.TransferStream;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -129,7 +129,7 @@ final class Landing implements AutoCloseable {
     return offer;
   }
 
-  private InputStream counted(Link link, Consumer<VolumeProgress> progress) {
+  private InputStream counted(TransferStream link, Consumer<VolumeProgress> progress) {
     return new FilterInputStream(link.input()) {
       @Override
       public int read(byte[] into, int from, int length) throws IOException {
@@ -167,7 +167,7 @@ final class Landing implements AutoCloseable {
     return VolumeRequest.newBuilder().setJobId(order.getJob().getId()).setStream(stream);
   }
 
-  private Link link(VolumeRequest.Builder request) throws IOException {
+  private TransferStream link(VolumeRequest.Builder request) throws IOException {
     var source =
         Peer.newBuilder()
             .setNodeId(order.getJob().getSourceNodeId())

@@ -21,7 +21,7 @@ import dev.skein.worker.site.Custody.News;
 import dev.skein.worker.site.Custody.Stage;
 import dev.skein.worker.site.Custody.Verdict;
 import dev.skein.worker.site.Migrator;
-import dev.skein.worker.transfer.Link;
+import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.transfer.Transfers;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -249,7 +249,7 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
     };
   }
 
-  private void serve(String nodeId, VolumeRequest request, Link link) throws IOException {
+  private void serve(String nodeId, VolumeRequest request, TransferStream link) throws IOException {
     var departure = departures.get(request.getJobId());
     if (departure == null || !departure.job.getTargetNodeId().equals(nodeId)) {
       link.end("it has no order to send this machine to this node");

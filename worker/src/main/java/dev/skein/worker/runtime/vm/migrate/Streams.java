@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.vm.migrate;
 
 import com.google.protobuf.MessageLite;
-import dev.skein.worker.transfer.Link;
+import dev.skein.worker.transfer.TransferStream;
 import java.io.Closeable;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -39,7 +39,7 @@ final class Streams implements AutoCloseable {
   }
 
   /// Passes bytes both ways until both ends have finished, or one fails. QEMU then reports it.
-  static void relay(Link link, SocketChannel qemu) {
+  static void relay(TransferStream link, SocketChannel qemu) {
     var sender =
         start(
             () -> {
@@ -60,7 +60,7 @@ final class Streams implements AutoCloseable {
     }
   }
 
-  static void write(Link link, MessageLite message) throws IOException {
+  static void write(TransferStream link, MessageLite message) throws IOException {
     var out = new DataOutputStream(link.output(0));
     out.writeInt(message.getSerializedSize());
     message.writeTo(out);

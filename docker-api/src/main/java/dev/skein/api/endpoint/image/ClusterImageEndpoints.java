@@ -1,0 +1,79 @@
+package dev.skein.api.endpoint.image;
+
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ByteStreams;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Upload;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.AuditMode;
+import dev.skein.api.operation.Operation;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.BlobDigests;
+import dev.skein.proto.v1.CommitImageRequest;
+import dev.skein.proto.v1.Image;
+import dev.skein.proto.v1.ImageRemoval;
+import dev.skein.proto.v1.StoredImage;
+import dev.skein.proto.v1.StoredImageList;
+import dev.skein.state.StoredImages;
+import io.grpc.StatusException;
+import java.io.EOFException;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.ZipException;
+
+/// `/skein/v1/images` and `/skein/v1/blobs`: the images that the cluster keeps.
+public record ClusterImageEndpoints(ClusterImages images) {
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation("POST /skein/v1/blobs/missing", "blob.missing", DEPLOY)
+            .takes(BlobDigests.class)
+            .audited(AuditMode.NEVER)
+            .answers(BlobDigests.class, this::missing),
+        operation("PUT /skein/v1/blobs/{digest}?gzip", "blob.upload", DEPLOY)
+            .takesBytes("application/octet-stream")
+            .answersEmpty(201, this::upload),
+        operation("POST /skein/v1/images", "image.commit", DEPLOY)
+            .takes(CommitImageRequest.class)
+            .answers(StoredImage.class, request -> images.commit(request.body())),
+        operation("GET /skein/v1/images?name", "image.stored", VIEW)
+            .answers(StoredImageList.class, this::list),
+        operation("POST /skein/v1/images/prune?filters", "image.collect", ADMIN)
+            .answers(ImageRemoval.class, request -> images.prune(request.filters())));
+  }
+
+  private void upload(ApiRequest<?> request) throws IOException {
+    var body = ByteStreams.of(Upload.current());
+    try {
+      images.upload(
+          request.parameter("digest"),
+          request.flag("gzip") ? new GZIPInputStream(body, 64 << 10) : body);
+    } catch (ZipException | EOFException _) {
+      throw ApiException.badRequest("the body is no complete gzip stream");
+    }
+  }
+
+  private BlobDigests missing(ApiRequest<BlobDigests> request)
+      throws IOException, StatusException, InterruptedException {
+    var missing = images.missing(request.body().getDigestsList());
+    return BlobDigests.newBuilder().addAllDigests(missing).build();
+  }
+
+  /// The newest first.
+  private StoredImageList list(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var state = images.latest();
+    var name = request.query("name");
+    var named = name == null ? null : StoredImages.find(state, name);
+    var list = StoredImageList.newBuilder();
+    images.seen(state).stream()
+        .filter(image -> name == null || (named != null && named.getId().equals(image.getId())))
+        .sorted(Comparator.comparing(Image::getCreatedAt, Times::compare).reversed())
+        .forEach(image -> list.addImages(ClusterImages.view(state, image)));
+    return list.build();
+  }
+}

@@ -1,5 +1,0 @@
-/// The routes of this node's images, and of registries.
-@NullMarked
-package dev.skein.api.route.image;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,69 @@
+package dev.skein.manager.image.plan;
+
+import dev.skein.manager.image.state.ImageReferences;
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.Wake;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Image;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// Chooses the holders of the cluster's images, and removes an image when it has had no tag and no
+/// user for [StoredImages#GRACE].
+public final class ImagePlanner implements Planner {
+  /// A round reads all services and images, so their frequent changes are examined together.
+  private static final Duration GATHER = Duration.ofSeconds(2);
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var images = state.objects(Kinds.IMAGE).values();
+    var changes = new ArrayList<Change>();
+    var wakes = new TreeSet<Instant>();
+    if (!images.isEmpty() && dirty.images()) {
+      var users = new ImageReferences(state);
+      var copies = new ImagePlacement(state, now, wakes::add);
+      for (var image : images) {
+        var planned = image.toBuilder();
+        if (image.getTagsCount() > 0 || users.of(image) != null) {
+          planned.clearUnusedSince();
+        } else if (isExpired(planned, now, wakes)) {
+          changes.add(ChangeSets.remove(Kinds.IMAGE, image.getId(), image.getVersion()));
+          continue;
+        }
+        var after = planned.clearHolders().addAllHolders(copies.holders(image)).build();
+        if (!after.equals(image)) {
+          changes.add(ChangeSets.update(Kinds.IMAGE, after));
+        }
+      }
+    } else if (!images.isEmpty() && !(dirty.services().isEmpty() && dirty.nodes().isEmpty())) {
+      wakes.add(now.plus(GATHER));
+    }
+    return new Plan(
+        changes, wakes.stream().limit(1).map(at -> new Wake(new DirtyKey.OfImages(), at)).toList());
+  }
+
+  /// Begins the grace time if need be. A clock that was wrong begins it again: nothing is removed
+  /// early.
+  private static boolean isExpired(Image.Builder image, Instant now, Set<Instant> wakes) {
+    if (!image.hasUnusedSince() || Wait.isImpossible(Times.instant(image.getUnusedSince()), now)) {
+      image.setUnusedSince(Times.timestamp(now));
+    }
+    var end = Times.instant(image.getUnusedSince()).plus(StoredImages.GRACE);
+    if (now.isBefore(end)) {
+      wakes.add(end);
+    }
+    return !now.isBefore(end);
+  }
+}

@@ -1,0 +1,44 @@
+package dev.skein.manager.image.state;
+
+import dev.skein.manager.fact.KeptDisks;
+import dev.skein.model.ImageName;
+import dev.skein.proto.v1.Image;
+import dev.skein.state.ClusterState;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Who names which image, in words such as `service web`. A rollback target counts.
+public final class ImageReferences {
+  /// By digest, or by the full tag of a name without a digest.
+  private final Map<String, String> users = new HashMap<>();
+
+  public ImageReferences(ClusterState state) {
+    for (var service : state.services().values()) {
+      if (!service.getPendingDelete()) {
+        ServiceImages.images(service)
+            .forEach(name -> add(name, "service " + service.getSpec().getName()));
+      }
+    }
+    ServiceImages.ofStacks(state).forEach(name -> add(name, "a kept revision of a stack"));
+    KeptDisks.images(state).forEach(this::add);
+  }
+
+  private void add(ImageName name, String user) {
+    users.putIfAbsent(name.digest().isEmpty() ? name.toString() : name.digest(), user);
+  }
+
+  /// One who names this digest, or this full tag without a digest; null if nobody does.
+  public @Nullable String of(String digestOrTag) {
+    return users.get(digestOrTag);
+  }
+
+  /// One who names the image in either way; null if nobody does.
+  public @Nullable String of(Image image) {
+    return Stream.concat(Stream.of(image.getId()), image.getTagsList().stream())
+        .flatMap(key -> Stream.ofNullable(users.get(key)))
+        .findFirst()
+        .orElse(null);
+  }
+}

@@ -1,0 +1,115 @@
+package dev.skein.manager.image.state;
+
+import dev.skein.manager.fact.KeptDisks;
+import dev.skein.manager.fact.Migrations;
+import dev.skein.model.ImageName;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.TaskImages;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.ImageNames;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Revisions;
+import java.util.HashSet;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// The images of services, and the logins for their registries. Pure functions.
+public final class ServiceImages {
+  private ServiceImages() {}
+
+  /// The service with a login for its image's registry, and without logins that it no longer needs.
+  ///
+  /// @param auth empty to keep the login that it has
+  public static Service withAuth(Service service, RegistryAuth auth) {
+    var given = !auth.equals(RegistryAuth.getDefaultInstance());
+    if (!given && service.getRegistryAuthsCount() == 0) {
+      return service;
+    }
+    var auths = new TreeMap<>(service.getRegistryAuthsMap());
+    auths.keySet().retainAll(images(service).map(ImageName::host).toList());
+    if (given) {
+      image(service.getSpec().getTaskTemplate()).ifPresent(image -> auths.put(image.host(), auth));
+    }
+    return service.toBuilder().clearRegistryAuths().putAllRegistryAuths(auths).build();
+  }
+
+  /// The login for a task's image, if the node has yet to prepare that task; else an empty one.
+  public static RegistryAuth authFor(ClusterState state, String nodeId, String taskId) {
+    return Optional.ofNullable(state.task(taskId))
+        .filter(task -> task.getNodeId().equals(nodeId) && awaitsImage(task))
+        .or(
+            () ->
+                Migrations.arrivingOn(state, nodeId)
+                    .filter(task -> task.getId().equals(taskId))
+                    .findAny())
+        .flatMap(task -> auth(state.service(task.getServiceId()), task))
+        .orElse(RegistryAuth.getDefaultInstance());
+  }
+
+  private static boolean awaitsImage(Task task) {
+    return TaskStates.wantsToRun(task)
+        && task.getStatus().getStateValue() <= TaskState.TASK_STATE_PREPARING_VALUE;
+  }
+
+  private static Optional<RegistryAuth> auth(@Nullable Service service, Task task) {
+    if (service == null) {
+      return Optional.empty();
+    }
+    return Optional.ofNullable(Revisions.find(service, task.getSpecVersion()))
+        .flatMap(revision -> image(revision.getTask()))
+        .map(image -> service.getRegistryAuthsMap().get(image.host()));
+  }
+
+  /// Those of the images that a service runs, or would run after its own or its stack's rollback,
+  /// and those below kept disks.
+  public static ImageNames named(ClusterState state, ImageNames asked) {
+    var candidates = new HashSet<>(asked.getNamesList());
+    var named = ImageNames.newBuilder();
+    Stream.concat(
+            state.services().values().stream().flatMap(ServiceImages::images),
+            Stream.concat(ofStacks(state), KeptDisks.images(state).keySet().stream()))
+        .map(image -> image.canonical().toString())
+        .filter(candidates::remove)
+        .forEach(named::addNames);
+    return named.build();
+  }
+
+  /// The images that the kept revisions of stacks name.
+  public static Stream<ImageName> ofStacks(ClusterState state) {
+    return images(
+        state.objects(Kinds.STACK_DEFINITION).values().stream()
+            .flatMap(definition -> definition.getServicesList().stream())
+            .map(service -> service.getSpec().getTaskTemplate()));
+  }
+
+  static Stream<ImageName> images(Service service) {
+    var specs = Stream.of(service.getSpec(), service.getPreviousSpec());
+    var revisions = service.getRevisionsList().stream().map(SpecRevision::getTask);
+    return images(Stream.concat(specs.map(ServiceSpec::getTaskTemplate), revisions));
+  }
+
+  /// Includes the images of mounts and seeds.
+  private static Stream<ImageName> images(Stream<TaskSpec> tasks) {
+    return tasks
+        .flatMap(task -> TaskImages.of(task).stream())
+        .filter(ImageName::isValid)
+        .map(ImageName::parse);
+  }
+
+  private static Optional<ImageName> image(TaskSpec task) {
+    var image = task.getContainerSpec().getImage();
+    return !RuntimeKind.of(task).hasImage() || !ImageName.isValid(image)
+        ? Optional.empty()
+        : Optional.of(ImageName.parse(image));
+  }
+}

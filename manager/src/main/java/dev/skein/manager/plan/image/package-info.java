@@ -1,5 +1,0 @@
-/// Keeps two copies of each of the cluster's images, and removes the images that nobody needs.
-@NullMarked
-package dev.skein.manager.plan.image;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,67 @@
+package dev.skein.worker.containerd;
+
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+
+/// containerd refused a call, or did not answer it.
+public final class ContainerdException extends IOException {
+  private final Status.Code code;
+
+  public ContainerdException(String method, StatusRuntimeException cause) {
+    super(reason(method, cause.getStatus()), cause);
+    // A timeout may come from this client or from containerd's shim.
+    code =
+        String.valueOf(getMessage()).contains("context deadline exceeded")
+            ? Status.Code.DEADLINE_EXCEEDED
+            : cause.getStatus().getCode();
+  }
+
+  private static String reason(String method, Status status) {
+    // gRPC's own words for it are "io exception".
+    if (status.getCause() instanceof IOException broken) {
+      var why = broken.getMessage();
+      return "containerd does not answer" + (why == null ? "" : ": " + why);
+    }
+    var description = status.getDescription();
+    return "containerd: " + (description == null ? method + ": " + status.getCode() : description);
+  }
+
+  /// Whether it says this.
+  public boolean is(Status.Code wanted) {
+    return code == wanted;
+  }
+
+  /// Whether a process was to be removed that still runs. containerd 1.6 has no code of its own for
+  /// that.
+  public boolean isTooEarly() {
+    return code == Status.Code.FAILED_PRECONDITION
+        || (code == Status.Code.UNKNOWN && String.valueOf(getMessage()).contains("running"));
+  }
+
+  /// Whether somebody else is writing the same content.
+  public boolean isLocked() {
+    return code == Status.Code.UNAVAILABLE && String.valueOf(getMessage()).contains(" locked");
+  }
+
+  /// Whether written content did not have the digest that it was to have.
+  public boolean isWrongContent() {
+    return String.valueOf(getMessage()).contains("unexpected commit digest");
+  }
+
+  /// Whether the call may have been done although it failed.
+  public boolean isUnknown() {
+    return code == Status.Code.UNAVAILABLE || code == Status.Code.DEADLINE_EXCEEDED;
+  }
+
+  /// Whether what the call was about does not exist, or its shim ended during the call. A shim ends
+  /// when its container is removed, and containerd has no code of its own for that.
+  boolean isGone() {
+    return isNotFound() || String.valueOf(getMessage()).contains("ttrpc: closed");
+  }
+
+  /// Whether what the call was about does not exist.
+  public boolean isNotFound() {
+    return code == Status.Code.NOT_FOUND;
+  }
+}

@@ -1,0 +1,51 @@
+package dev.skein.worker.image.registry;
+
+import java.io.IOException;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// A registry refused, or failed too often. Whatever was worth repeating has been repeated.
+public final class RegistryException extends IOException {
+  private final int status;
+  private final @Nullable Duration retryAfter;
+
+  RegistryException(RegistryResponse answer, String message) {
+    super(message);
+    status = answer.status();
+    retryAfter = answer.retryAfter();
+  }
+
+  /// @param last the failure of the last attempt
+  /// @param why there is no further attempt
+  RegistryException(IOException last, String why) {
+    super(last.getMessage() + "; " + why, last);
+    status = 0;
+    retryAfter = null;
+  }
+
+  /// Whether it wants another login.
+  public boolean isDenied() {
+    return status == 401 || status == 403;
+  }
+
+  /// Whether it does not have what was asked for.
+  public boolean isNotFound() {
+    return status == 404;
+  }
+
+  /// Whether the same request may succeed later.
+  boolean isTemporary() {
+    return status == 408 || status == 429 || (status >= 500 && status != 501 && status != 505);
+  }
+
+  /// Whether the server may dislike only the request's method. A signed address that is meant for
+  /// GET refuses other methods with 403.
+  boolean mayBeForMethod() {
+    return status == 400 || status == 403 || status == 405 || status == 501;
+  }
+
+  /// The pause that the registry asks for, or null.
+  @Nullable Duration retryAfter() {
+    return retryAfter;
+  }
+}

@@ -1,0 +1,244 @@
+package dev.skein.worker.image.store;
+
+import com.google.gson.JsonObject;
+import com.google.protobuf.Message;
+import dev.skein.containerd.Container;
+import dev.skein.containerd.Descriptor;
+import dev.skein.containerd.GetImageResponse;
+import dev.skein.containerd.IdRequest;
+import dev.skein.containerd.ImageRequest;
+import dev.skein.containerd.ListRequest;
+import dev.skein.containerd.PluginsResponse;
+import dev.skein.containerd.SnapshotUsage;
+import dev.skein.model.ImageName;
+import dev.skein.model.Times;
+import dev.skein.worker.containerd.Containerd;
+import dev.skein.worker.containerd.ContainerdException;
+import io.grpc.Status;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// What containerd has of this node's images. An image has a record `REPOSITORY@DIGEST`, and one
+/// for each tag. Thread-safe; calls block.
+public final class ImageRecords {
+  private static final int CACHED_MAX = 64;
+
+  private final Containerd containerd;
+
+  /// By the image's digest, so never stale. Saves each task three calls.
+  private final Map<String, JsonObject> documents = new ConcurrentHashMap<>();
+
+  ImageRecords(Containerd containerd) {
+    this.containerd = containerd;
+  }
+
+  /// What the image's name stands for on this node, or null.
+  public @Nullable Descriptor stored(ImageName name) throws ContainerdException {
+    try {
+      var request = IdRequest.newBuilder().setId(name.canonical().toString()).build();
+      var answer =
+          containerd.call("images.v1.Images/Get", request, GetImageResponse.getDefaultInstance());
+      return answer.getImage().getTarget();
+    } catch (ContainerdException e) {
+      if (e.isNotFound()) {
+        return null;
+      }
+      throw e;
+    }
+  }
+
+  /// Records a pulled image. Its tag moves to it.
+  void store(ImageName name, Descriptor target) throws ContainerdException {
+    put(name.withDigest(target.getDigest()).canonical(), target);
+    if (!name.tag().isEmpty()) {
+      put(name.withDigest(""), target);
+    }
+  }
+
+  /// Moves a tag to an image. Returns false if the image has gone.
+  public boolean tag(Stored image, ImageName tag) throws ContainerdException {
+    var target = stored(image.names.getFirst());
+    if (target != null) {
+      put(tag, target);
+    }
+    return target != null;
+  }
+
+  public ContentStore content() {
+    return new ContentStore(containerd);
+  }
+
+  private void put(ImageName name, Descriptor target) throws ContainerdException {
+    var image = dev.skein.containerd.Image.newBuilder().setName(name.toString()).setTarget(target);
+    Message request = ImageRequest.newBuilder().setImage(image).build();
+    if (!containerd.runUnless(
+        Status.Code.ALREADY_EXISTS, "images.v1.Images/Create", request, Containerd.SOON)) {
+      containerd.run("images.v1.Images/Update", request);
+    }
+  }
+
+  /// An image's configuration; do not change it.
+  JsonObject document(ImageName name, String digest) throws IOException {
+    var document = documents.get(digest);
+    if (document == null) {
+      document = content().read(Manifests.config(manifest(name, digest), name).getDigest());
+      if (documents.size() >= CACHED_MAX) {
+        documents.clear();
+      }
+      documents.put(digest, document);
+    }
+    return document;
+  }
+
+  /// The digests of an image's configuration and packed layers.
+  public List<String> blobs(ImageName name, String digest) throws IOException {
+    var manifest = manifest(name, digest);
+    return Stream.concat(
+            Stream.of(Manifests.config(manifest, name)), Manifests.layers(manifest, name).stream())
+        .map(Descriptor::getDigest)
+        .toList();
+  }
+
+  private JsonObject manifest(ImageName name, String digest) throws IOException {
+    return content().read(manifestDigest(name, digest));
+  }
+
+  /// Of the manifest for this machine. A pull keeps only the indexes that lead to it.
+  public String manifestDigest(ImageName name, String digest) throws IOException {
+    var content = content();
+    var top = content.read(digest);
+    var missing = new ArrayList<ContainerdException>();
+    var search =
+        new IndexSearch(
+            name,
+            inner -> {
+              try {
+                return content.read(inner);
+              } catch (ContainerdException e) {
+                if (!e.isNotFound()) {
+                  throw e;
+                }
+                missing.add(e);
+                return null;
+              }
+            });
+    var path = search.path(top);
+    if (path == null) {
+      throw missing.isEmpty() ? search.mismatch() : missing.getFirst();
+    }
+    return path.isEmpty() ? digest : path.getLast();
+  }
+
+  /// The image as its files in containerd tell; null when something of it is missing.
+  @Nullable UnpackedImage unpacked(ImageName name, String digest) throws IOException {
+    try {
+      var document = document(name, digest);
+      var snapshot = Manifests.chain(document, name).getLast();
+      containerd.run("snapshots.v1.Snapshots/Stat", Containerd.snapshot(snapshot));
+      return new UnpackedImage(
+          name.withDigest(digest).toString(),
+          snapshot,
+          document.get("config") instanceof JsonObject own ? own.deepCopy() : new JsonObject());
+    } catch (ContainerdException e) {
+      if (e.isNotFound()) {
+        return null;
+      }
+      throw e;
+    }
+  }
+
+  /// An image with all its names.
+  ///
+  /// @param pulledAt when it was pulled last
+  public record Stored(String id, List<ImageName> names, Instant pulledAt) {
+    public List<ImageName> tags() {
+      return names.stream().filter(name -> name.digest().isEmpty()).toList();
+    }
+  }
+
+  /// All images, in the order in which they were pulled.
+  public List<Stored> all() throws ContainerdException {
+    var names = new HashMap<String, List<ImageName>>();
+    var times = new HashMap<String, Instant>();
+    for (var record : containerd.images()) {
+      // Other programs may put anything into the namespace.
+      if (ImageName.isValid(record.getName())) {
+        var id = record.getTarget().getDigest();
+        names.computeIfAbsent(id, _ -> new ArrayList<>()).add(ImageName.parse(record.getName()));
+        times.merge(id, Times.instant(record.getUpdatedAt()), (a, b) -> a.isAfter(b) ? a : b);
+      }
+    }
+    return times.entrySet().stream()
+        .sorted(Map.Entry.comparingByValue())
+        .map(
+            each ->
+                new Stored(
+                    each.getKey(), names.getOrDefault(each.getKey(), List.of()), each.getValue()))
+        .toList();
+  }
+
+  /// The image with a name, or else with an id that begins so.
+  public Optional<Stored> find(String ref) throws ContainerdException {
+    var all = all();
+    var name = ImageName.parse(ref).canonical();
+    var named = all.stream().filter(image -> image.names.contains(name)).findFirst();
+    if (named.isPresent()) {
+      return named;
+    }
+    var prefix = ref.startsWith("sha256:") ? ref : "sha256:" + ref;
+    var found = all.stream().filter(image -> image.id.startsWith(prefix)).toList();
+    if (found.size() > 1) {
+      throw new IllegalArgumentException(
+          "the ids of %d images begin with %s".formatted(found.size(), ref));
+    }
+    return found.stream().findFirst();
+  }
+
+  /// The bytes of an unpacked layer.
+  long size(String layer) throws ContainerdException {
+    return containerd
+        .call(
+            "snapshots.v1.Snapshots/Usage",
+            Containerd.snapshot(layer),
+            SnapshotUsage.getDefaultInstance())
+        .getSize();
+  }
+
+  /// The image's name of each container.
+  List<String> ofContainers() throws ContainerdException {
+    return containerd.containers().stream().map(Container::getImage).toList();
+  }
+
+  /// Removes a record, and the layers that nothing else needs.
+  void delete(ImageName name) throws ContainerdException {
+    containerd.delete("images.v1.Images/Delete", name.toString());
+  }
+
+  /// How full the disk with the layers is, from 0 to 100.
+  public double diskPercent() throws IOException {
+    var root =
+        containerd
+            .call(
+                "introspection.v1.Introspection/Plugins",
+                ListRequest.newBuilder().addFilters("id==" + Containerd.SNAPSHOTTER).build(),
+                PluginsResponse.getDefaultInstance())
+            .getPluginsList()
+            .stream()
+            .flatMap(plugin -> Stream.ofNullable(plugin.getExportsMap().get("root")))
+            .findFirst()
+            .orElseThrow(() -> new IOException("containerd does not tell where it keeps layers"));
+    var disk = Files.getFileStore(Path.of(root));
+    var used = disk.getTotalSpace() - disk.getUnallocatedSpace();
+    return 100.0 * used / Math.max(1, used + disk.getUsableSpace());
+  }
+}

@@ -1,0 +1,246 @@
+package dev.skein.worker.image.store;
+
+import dev.skein.containerd.CreateLeaseRequest;
+import dev.skein.model.ImageName;
+import dev.skein.proto.v1.Location;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.worker.containerd.Containerd;
+import dev.skein.worker.containerd.ContainerdException;
+import dev.skein.worker.image.registry.ImageSource;
+import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.transfer.ClusterImageSource;
+import dev.skein.worker.transfer.Transfers;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The images of this node. Callers wait until their image is here; callers of the same
+/// image share one pull. Thread-safe.
+public final class ImageStore {
+
+  private static final Logger LOG = LoggerFactory.getLogger(ImageStore.class);
+
+  /// A pull that a killed daemon left behind: containerd removes what it had stored.
+  private static final Duration LEASE = Duration.ofHours(24);
+
+  /// How long one request may pause in all. Registries limit rates by the second or the minute.
+  private static final Duration PATIENCE = Duration.ofMinutes(2);
+
+  private final Containerd containerd;
+  private final ImageRecords records;
+  private final Registries registries;
+  private final @Nullable Transfers transfers;
+  private final InstantSource clock;
+  private final Map<String, Pull> pulls = new ConcurrentHashMap<>();
+  private final AtomicLong leases = new AtomicLong();
+
+  /// @param transfers null outside a swarm
+  public ImageStore(
+      Containerd containerd,
+      Registries registries,
+      @Nullable Transfers transfers,
+      InstantSource clock) {
+    this.transfers = transfers;
+    this.containerd = containerd;
+    this.records = new ImageRecords(containerd);
+    this.registries = registries;
+    this.clock = clock;
+  }
+
+  public ImageRecords records() {
+    return records;
+  }
+
+  /// A caller that waits for an image.
+  ///
+  /// @param login asked only when the registry wants one; may block
+  /// @param progress told now and then how far the pull is, on any thread
+  public record Waiter(Supplier<RegistryAuth> login, Consumer<String> progress) {}
+
+  /// A pull has a thread of its own, so that each waiter can leave.
+  private record Pull(FutureTask<UnpackedImage> image, List<Waiter> waiters) {}
+
+  /// The image with this name or id, if it is here. Asks no registry.
+  public @Nullable UnpackedImage local(String ref) throws IOException {
+    var found = records.find(ref).orElse(null);
+    return found == null ? null : records.unpacked(found.names().getFirst(), found.id());
+  }
+
+  /// As [#current], but if that fails, the image that is here under the name is taken.
+  public UnpackedImage get(String text, Waiter waiter) throws IOException {
+    var name = ImageName.parse(text);
+    try {
+      return current(name, waiter);
+    } catch (IOException e) {
+      var older = Thread.currentThread().isInterrupted() ? null : here(name);
+      if (older == null) {
+        throw e;
+      }
+      LOG.warn("{} is taken as it is on this node: {}", name, e.getMessage());
+      return older;
+    }
+  }
+
+  /// The image, unpacked. A tag is looked up each time, in the cluster and then at the registry; a
+  /// digest that is here costs no call.
+  ///
+  /// An interrupted caller stops waiting; the last one cancels the pull.
+  ///
+  /// @throws IOException with the reason for the user
+  public UnpackedImage current(ImageName name, Waiter waiter) throws IOException {
+    var pull =
+        pulls.compute(
+            name.toString(),
+            (_, running) -> {
+              var joined = running == null ? newPull(name) : running;
+              joined.waiters.add(waiter);
+              return joined;
+            });
+    try {
+      // Of all waiters, the first to get here begins it.
+      Thread.ofVirtual().name("pull-" + name).start(pull.image);
+      return await(pull.image, name);
+    } finally {
+      pulls.computeIfPresent(
+          name.toString(),
+          (_, left) -> {
+            left.waiters.remove(waiter);
+            if (!left.waiters.isEmpty()) {
+              return left;
+            }
+            left.image.cancel(true);
+            return null;
+          });
+    }
+  }
+
+  private Pull newPull(ImageName name) {
+    var waiters = new CopyOnWriteArrayList<Waiter>();
+    return new Pull(new FutureTask<>(() -> find(name, waiters)), waiters);
+  }
+
+  private static UnpackedImage await(Future<UnpackedImage> image, ImageName name)
+      throws IOException {
+    try {
+      return image.get();
+    } catch (ExecutionException e) {
+      var cause = e.getCause();
+      throw cause instanceof IOException known
+          ? known
+          : new IOException(cause == null ? e.getMessage() : cause.getMessage(), e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("interrupted while waiting for " + name, e);
+    }
+  }
+
+  private @Nullable UnpackedImage here(ImageName name) throws IOException {
+    var target = records.stored(name);
+    return target == null ? null : records.unpacked(name, target.getDigest());
+  }
+
+  private UnpackedImage find(ImageName name, List<Waiter> waiters) throws IOException {
+    var here = here(name);
+    if (here != null && !name.digest().isEmpty()) {
+      return here;
+    }
+    return read(
+        name,
+        () -> waiters.stream().map(each -> each.login.get()).toList(),
+        source -> {
+          Consumer<String> progress = line -> waiters.forEach(each -> each.progress.accept(line));
+          if (here == null || !source.currentDigest().equals(here.id())) {
+            return pull(name, source, progress);
+          }
+          if (source instanceof ClusterImageSource) {
+            progress.accept("found " + name + " in the cluster");
+          }
+          return here;
+        });
+  }
+
+  /// What is done with an image's source while that is open.
+  @FunctionalInterface
+  public interface Reading<T> {
+    T read(ImageSource source) throws IOException;
+  }
+
+  /// Reads the cluster's image of this name, or else the registry's with this node's own login.
+  public <T> T read(ImageName name, Reading<T> work) throws IOException {
+    return read(name, List::of, work);
+  }
+
+  private <T> T read(ImageName name, Supplier<List<RegistryAuth>> logins, Reading<T> work)
+      throws IOException {
+    var location = transfers == null ? Location.getDefaultInstance() : transfers.locate(name);
+    if (transfers != null && location.getBlobsCount() > 0) {
+      try (var pushed = transfers.pushed(name, location)) {
+        return work.read(pushed);
+      }
+    }
+    if (location.getWithheld()) {
+      throw new IOException(
+          name.familiar()
+              + " is an image of the cluster, and a worker gets those only for its tasks: use a"
+              + " manager");
+    }
+    try (var registry = registries.open(name, logins, PATIENCE);
+        var shared =
+            transfers != null && location.getShared() ? transfers.pulled(name, registry) : null) {
+      return work.read(shared == null ? registry : shared);
+    }
+  }
+
+  /// Unpacks and records the image that a source has under the name.
+  public UnpackedImage pull(ImageName name, ImageSource source, Consumer<String> progress)
+      throws IOException {
+    var lease = "pull-%d-%d".formatted(clock.instant().toEpochMilli(), leases.incrementAndGet());
+    containerd.createNamespace();
+    containerd.run(
+        "leases.v1.Leases/Create",
+        CreateLeaseRequest.newBuilder()
+            .setId(lease)
+            .putLabels("containerd.io/gc.expire", clock.instant().plus(LEASE).toString())
+            .build());
+    try {
+      var pull = new ImagePull(containerd.under(lease), lease, name, source, clock, progress);
+      var target = pull.run();
+      var image = records.unpacked(name, target.getDigest());
+      if (image == null) {
+        throw new IOException(name + " vanished from containerd while it was pulled");
+      }
+      records.store(name, target);
+      LOG.info("pulled {} ({})", name, target.getDigest());
+      return image;
+    } finally {
+      release(lease);
+    }
+  }
+
+  private void release(String lease) {
+    // A call of an interrupted thread fails, and what a stopped pull has stored must go too.
+    var stopped = Thread.interrupted();
+    try {
+      containerd.delete("leases.v1.Leases/Delete", lease);
+    } catch (ContainerdException e) {
+      LOG.warn("what a pull needed stays on the disk for a day: {}", e.getMessage());
+    } finally {
+      if (stopped) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+}

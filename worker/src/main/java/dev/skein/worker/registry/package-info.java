@@ -1,5 +1,0 @@
-/// The client of image registries: where they answer, and how a node logs in.
-@NullMarked
-package dev.skein.worker.registry;
-
-import org.jspecify.annotations.NullMarked;

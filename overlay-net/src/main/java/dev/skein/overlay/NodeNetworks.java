@@ -6,7 +6,7 @@ import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.Fabric;
 import dev.skein.overlay.wiring.KernelSupport;
-import dev.skein.overlay.wiring.Migrations;
+import dev.skein.overlay.wiring.MigrationNetwork;
 import dev.skein.overlay.wiring.NetworkDoctor;
 import dev.skein.overlay.wiring.PeerWatch;
 import dev.skein.overlay.wiring.Sandbox;
@@ -52,7 +52,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final LongSupplier nanoTime;
   private final KernelSupport support;
   private final Fabric fabric;
-  private final Migrations migrations;
+  private final MigrationNetwork migrations;
   private final PeerWatch watch;
   private final Thread keeper;
   private final Object reconnecting = new Object();
@@ -82,7 +82,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     this.nanoTime = nanoTime;
     support = KernelSupport.of(node, wireGuard);
     fabric = new Fabric(node, support.wireGuard(), () -> served);
-    migrations = new Migrations(node, fabric);
+    migrations = new MigrationNetwork(node, fabric);
     watch = new PeerWatch(node.nodeId(), fabric, () -> table, this::avoid);
     if (Files.isReadable(node.directory())) {
       table = fabric.recover();

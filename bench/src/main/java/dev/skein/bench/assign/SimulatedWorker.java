@@ -17,7 +17,7 @@ import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.AgentConfig;
 import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.Journal;
-import dev.skein.worker.agent.effect.Migrations;
+import dev.skein.worker.agent.effect.MigrationTracker;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.List;
@@ -59,7 +59,7 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
             channels::to,
             Map.of(runtime.kind().id(), runtime),
             new NoPorts(),
-            Migrations.NONE,
+            MigrationTracker.NONE,
             services -> {},
             Journal.none(),
             new NodeDescriber("bench", hostname, Map.of(), List.of(), List.of(runtime)).describe(),

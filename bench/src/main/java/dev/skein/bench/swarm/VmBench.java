@@ -100,7 +100,7 @@ public final class VmBench {
     }
   }
 
-  private BareMachine.Template skein(String image, Namespace peer) throws Exception {
+  private BareQemu.Template skein(String image, Namespace peer) throws Exception {
     var begin = System.nanoTime();
     create(image, 1, "node.role==worker", "Networks: [{Target: net}], VM: {}");
     Replicas.await(api, begin, () -> !running().isEmpty());
@@ -113,15 +113,15 @@ public final class VmBench {
         new GuestClient(peer, Networks.bare(Json.array(network, "Addresses").get(0).getAsString()));
     startAndTraffic(SKEIN, guest, begin);
     var directory = swarm.sandbox().directory().resolve("bare");
-    var template = BareMachine.Template.of(qemus(task).getFirst(), Guest.SMALL.disk(), directory);
+    var template = BareQemu.Template.of(qemus(task).getFirst(), Guest.SMALL.disk(), directory);
     migrations(guest, Map.of(SKEIN, this::migrate));
     remove();
     return template;
   }
 
-  private void bare(BareMachine.Template template) throws Exception {
+  private void bare(BareQemu.Template template) throws Exception {
     var begin = System.nanoTime();
-    try (var machine = new BareMachine(template, swarm.hub(), workers.getFirst())) {
+    try (var machine = new BareQemu(template, swarm.hub(), workers.getFirst())) {
       startAndTraffic(BARE, machine.client(), begin);
       machine.bridge();
       var ways = new LinkedHashMap<String, Callable<GuestClient.Pause>>();

@@ -15,7 +15,7 @@ import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
-import dev.skein.worker.site.Custody;
+import dev.skein.worker.site.MigrationState;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -137,7 +137,7 @@ final class HeldMigration {
   private boolean targetHasAll() throws IOException {
     for (var note : WritingGuest.directories(target, "migrations")) {
       if (Files.readString(note, StandardCharsets.ISO_8859_1)
-          .contains(Custody.Stage.COMPLETE.name())) {
+          .contains(MigrationState.Stage.COMPLETE.name())) {
         return true;
       }
     }

@@ -37,8 +37,8 @@ import org.slf4j.LoggerFactory;
 @NeedsRoot
 @ReleaseOnly(
     cheaper = {
-      "MachineStory#aMigrationFailsWhenTheSourcesDaemonIsKilledAndTheGuestRunsOn",
-      "CustodyTest",
+      "VmStory#aMigrationFailsWhenTheSourcesDaemonIsKilledAndTheGuestRunsOn",
+      "MigrationStateTest",
       "QemuMigratorTest",
       "SimulatedClusterTest"
     })

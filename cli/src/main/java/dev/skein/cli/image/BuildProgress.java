@@ -34,7 +34,7 @@ public final class BuildProgress {
     drawnAt = context.nanoTime();
   }
 
-  synchronized void warn(String warning) {
+  public synchronized void warn(String warning) {
     clear();
     context.warn(warning);
     context.err().flush();
@@ -51,7 +51,7 @@ public final class BuildProgress {
     drawnAt = context.nanoTime();
   }
 
-  synchronized void progress(String stage, long done, long total) {
+  public synchronized void progress(String stage, long done, long total) {
     if (context.nanoTime() - drawnAt < (context.terminal() ? REDRAW_NANOS : LINE_NANOS)) {
       return;
     }
@@ -66,7 +66,7 @@ public final class BuildProgress {
   /// Shows the progress of reading a stream.
   ///
   /// @param total 0 if it is unknown
-  InputStream counting(String stage, long total, InputStream stream) {
+  public InputStream counting(String stage, long total, InputStream stream) {
     return new FilterInputStream(stream) {
       private long done;
 

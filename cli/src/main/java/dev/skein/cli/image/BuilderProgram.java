@@ -82,7 +82,7 @@ public record BuilderProgram(
   /// Runs a command, and passes on each line of its output and its errors.
   ///
   /// @param task for the error, which ends with the last lines
-  void run(String task, List<String> arguments, Consumer<String> lines) throws IOException {
+  public void run(String task, List<String> arguments, Consumer<String> lines) throws IOException {
     var process = workspace.start(process(arguments).redirectErrorStream(true));
     try (var output = process.inputReader(UTF_8)) {
       finish(task, process, output, lines);

@@ -16,7 +16,7 @@ public final class NativeCrypto {
 
   /// Makes later digests and TLS connections use BoringSSL if that pays, and returns whether it
   /// does.
-  static boolean useFor(long bytes) {
+  public static boolean useFor(long bytes) {
     if (bytes < WORTHWHILE_BYTES) {
       return false;
     }

@@ -34,13 +34,13 @@ public final class Workspace implements Closeable {
     return directories.getLast();
   }
 
-  synchronized Process start(ProcessBuilder process) throws IOException {
+  public synchronized Process start(ProcessBuilder process) throws IOException {
     requireOpen();
     processes.add(process.start());
     return processes.getLast();
   }
 
-  synchronized void requireOpen() throws IOException {
+  public synchronized void requireOpen() throws IOException {
     if (closed) {
       throw new InterruptedIOException("interrupted");
     }

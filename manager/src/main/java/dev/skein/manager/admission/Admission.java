@@ -13,6 +13,7 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.ClusterSpec;

@@ -5,6 +5,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.admission.VmRules;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Mounts;
 import dev.skein.model.Ports;

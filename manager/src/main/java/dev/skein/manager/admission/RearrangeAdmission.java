@@ -11,6 +11,7 @@ import dev.skein.manager.plan.rearrange.Rearrangements;
 import dev.skein.manager.plan.rearrange.SpreadPlan;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Consolidation;

@@ -21,6 +21,7 @@ import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.route.admission.RouteRules;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.model.ComposeOnly;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.model.Defaults;
@@ -67,9 +68,9 @@ final class ServiceAdmission {
     var level = Features.level(state.cluster());
     spec = RouteLabels.applied(level, ServiceSpec.getDefaultInstance(), spec, warnings);
     spec = Repositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
-    spec = VmImages.filled(state, ServiceSpec.getDefaultInstance(), spec);
+    spec = VmImageRules.filled(state, ServiceSpec.getDefaultInstance(), spec);
     ServiceSpecRules.check(spec);
-    VmImages.check(state, ServiceSpec.getDefaultInstance(), spec, warnings);
+    VmImageRules.check(state, ServiceSpec.getDefaultInstance(), spec, warnings);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     var holder = state.serviceByName(spec.getName());
     if (holder != null) {
@@ -132,7 +133,7 @@ final class ServiceAdmission {
     if (!request.getRollback()) {
       spec =
           RouteLabels.applied(Features.level(state.cluster()), service.getSpec(), spec, warnings);
-      spec = VmImages.filled(state, service.getSpec(), spec);
+      spec = VmImageRules.filled(state, service.getSpec(), spec);
     }
     spec = Repositories.filled(state, service.getSpec(), spec);
     ServiceSpecRules.check(spec);
@@ -140,7 +141,7 @@ final class ServiceAdmission {
     checkUnchangeable(service.getSpec(), spec);
     if (!request.getRollback()) {
       checkRuntime(service.getSpec(), spec);
-      VmImages.check(state, service.getSpec(), spec, warnings);
+      VmImageRules.check(state, service.getSpec(), spec, warnings);
       PlacementRules.checkChange(
           service.getSpec().getTaskTemplate().getPlacement(),
           spec.getTaskTemplate().getPlacement());

@@ -2,6 +2,7 @@ package dev.skein.manager.admission;
 
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.admission.VmRules;
 import dev.skein.model.Features;
 import dev.skein.model.ServiceCounts;
 import dev.skein.proto.v1.MountSpec;

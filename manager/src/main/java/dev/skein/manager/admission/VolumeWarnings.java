@@ -20,7 +20,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /// Names the replicas that a change of a node or a service parts from their data. Pure.
-final class VolumeWarnings {
+public final class VolumeWarnings {
   private static final int NAMED_MAX = 10;
 
   private VolumeWarnings() {}
@@ -72,7 +72,7 @@ final class VolumeWarnings {
   }
 
   /// Replaces the end of a long list by a sentence with its length.
-  static List<String> limited(List<String> warnings, String rest) {
+  public static List<String> limited(List<String> warnings, String rest) {
     if (warnings.size() > NAMED_MAX) {
       var more = warnings.size() - NAMED_MAX;
       warnings.subList(NAMED_MAX, warnings.size()).clear();

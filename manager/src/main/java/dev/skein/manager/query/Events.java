@@ -2,11 +2,11 @@ package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Config;

@@ -1,6 +1,5 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.admission.DiskWarnings;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
@@ -11,6 +10,7 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.model.Defaults;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.RuntimeKind;

@@ -3,7 +3,6 @@ package dev.skein.manager.stack;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.admission.ShippedMounts;
-import dev.skein.manager.admission.VmImages;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.Repositories;
@@ -13,6 +12,7 @@ import dev.skein.manager.fact.Updates;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
 import dev.skein.model.FileReference;
@@ -81,7 +81,7 @@ final class ServiceStep {
         running == null
             ? ServiceSpec.getDefaultInstance()
             : Definitions.withNetworkNames(state, running.getSpec());
-    spec = VmImages.filled(state, present, Repositories.filled(state, present, spec));
+    spec = VmImageRules.filled(state, present, Repositories.filled(state, present, spec));
     var level = Features.level(state.cluster());
     if (running == null) {
       spec = RouteLabels.expected(level, present, spec);

@@ -4,11 +4,11 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.DiskWarnings;
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.schedule.Sharers;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Times;

@@ -1,17 +1,17 @@
 package dev.skein.manager.volume;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.rearrange.Movable;
 import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;

@@ -3,7 +3,7 @@ package dev.skein.manager.dashboard;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.plan.volume.MachineWorld;
+import dev.skein.manager.plan.volume.VmWorld;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -12,11 +12,11 @@ import org.junit.jupiter.api.Test;
 class DrainDryRunTest {
   @Test
   void thePreviewSaysWhichMachinesMigrate() {
-    var lab = new MachineWorld();
-    var tied = MachineWorld.machine("tied");
+    var lab = new VmWorld();
+    var tied = VmWorld.machine("tied");
     tied.getTaskTemplateBuilder().getVmBuilder().addArguments("-no-hpet");
     lab.start(tied);
-    lab.start(MachineWorld.machine("erp", "disk"));
+    lab.start(VmWorld.machine("erp", "disk"));
     lab.join("a", _ -> {});
     var state = lab.world.state();
     var context = new ViewContext(ReadScope.all(state), Map.of(), List.of(), lab.world.now());

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.volume.MachineWorld;
+import dev.skein.manager.plan.volume.VmWorld;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.Task;
@@ -20,7 +20,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class TaskMigrationTest {
-  private final MachineWorld lab = new MachineWorld();
+  private final VmWorld lab = new VmWorld();
   private final World world = lab.world;
 
   private List<String> migrate(Task task, boolean cold) throws Rejection {
@@ -34,7 +34,7 @@ class TaskMigrationTest {
 
   @Test
   void coldIsOnlyForWhatCannotMigrate() throws Rejection {
-    var task = lab.start(MachineWorld.machine("erp", "disk"));
+    var task = lab.start(VmWorld.machine("erp", "disk"));
     lab.join("a", _ -> {});
 
     assertThat(migrate(task, true)).isEmpty();
@@ -44,7 +44,7 @@ class TaskMigrationTest {
 
   @Test
   void aMachineWithVolumesMovesWithThem() throws Rejection {
-    var task = lab.start(MachineWorld.machine("erp", "disk"));
+    var task = lab.start(VmWorld.machine("erp", "disk"));
     lab.join("a", VmSupport.Builder::clearCpuModels);
     List.of("z", "a").forEach(lab::installRsync);
 
@@ -56,7 +56,7 @@ class TaskMigrationTest {
 
   @Test
   void aKeptDiskGoesToNoNodeThatCouldNotStartIt() {
-    var spec = MachineWorld.machine("erp", "disk");
+    var spec = VmWorld.machine("erp", "disk");
     spec.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0).setTarget("/");
     var task = lab.start(spec);
     lab.join("a", VmSupport.Builder::clearCpuModels);

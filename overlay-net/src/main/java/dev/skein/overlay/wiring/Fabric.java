@@ -211,7 +211,7 @@ public final class Fabric {
   void plugRelay(Sandbox sandbox) throws IOException {
     applyHostRules(false);
     sandbox.guard(false);
-    var relays = Relay.of(sandbox.record().getGuest());
+    var relays = MigrationTunnel.of(sandbox.record().getGuest());
     if (!relays.isEmpty()) {
       relays.getLast().plug(node, sandbox, table.get().port());
     }
@@ -223,7 +223,8 @@ public final class Fabric {
         () -> {
           requireAttached(sandbox);
           var links =
-              sandbox.namespace().links().stream().filter(name -> name.startsWith(Relay.PREVIOUS));
+              sandbox.namespace().links().stream()
+                  .filter(name -> name.startsWith(MigrationTunnel.PREVIOUS));
           Sandbox.deleteLinks(sandbox.namespace(), links.toList());
           var record = sandbox.record().toBuilder();
           record.getGuestBuilder().clearPrevious();

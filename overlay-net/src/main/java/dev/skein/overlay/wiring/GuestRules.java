@@ -102,7 +102,7 @@ final class GuestRules {
     rules.add("iifname %s ct state new ct mark set %d".formatted(Uplinks.innerName(task), OUTSIDE));
     rules.add(
         "iifname %s ct mark { %d, %d } meta mark set ct mark return"
-            .formatted(guest.hasNext() ? Relay.NEXT : TAPS, OUTSIDE, RELAYED));
+            .formatted(guest.hasNext() ? MigrationTunnel.NEXT : TAPS, OUTSIDE, RELAYED));
     rules.add(
         "ct mark 0 ct direction original meta l4proto { tcp, udp } th dport %d return"
             .formatted(NetworkDoctor.CLOSED_PORT));
@@ -123,7 +123,7 @@ final class GuestRules {
     return List.of(
         // Some guests ignore the MTU that DHCP tells them.
         "tcp flags syn tcp option maxseg size set rt mtu",
-        "iifname %s ct mark != %d drop".formatted(Relay.PREVIOUS, RELAYED),
+        "iifname %s ct mark != %d drop".formatted(MigrationTunnel.PREVIOUS, RELAYED),
         "oifname %s ct state new ct mark set %d".formatted(Uplinks.innerName(task), OUTSIDE),
         "iifname != %1$s oifname != %1$s drop".formatted(TAPS));
   }

@@ -84,7 +84,7 @@ final class HostRules {
     var vxlan = "udp dport " + table.port();
     var rules = new ArrayList<>(List.of(INTERNAL_STAYS_IN));
     for (var sandbox : sandboxes) {
-      for (var relay : Relay.of(sandbox.getGuest())) {
+      for (var relay : MigrationTunnel.of(sandbox.getGuest())) {
         var match = "%s @th,96,24 %d".formatted(vxlan, relay.vni());
         var peer = relay.peer();
         rules.add(

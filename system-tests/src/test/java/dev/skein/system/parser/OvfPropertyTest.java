@@ -8,7 +8,7 @@ import static dev.skein.system.parser.Texts.word;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.image.Ovf;
+import dev.skein.cli.vm.OvfDescriptor;
 import dev.skein.model.Vms;
 import net.jqwik.api.Arbitrary;
 
@@ -46,7 +46,9 @@ class OvfPropertyTest extends ParserProperties {
   /// An image can have the hardware as labels, and no path leaves the directory.
   @Override
   boolean check(String input) {
-    var ovf = Bounded.parse(() -> new Ovf(input.getBytes(UTF_8)), IllegalArgumentException.class);
+    var ovf =
+        Bounded.parse(
+            () -> new OvfDescriptor(input.getBytes(UTF_8)), IllegalArgumentException.class);
     ovf.ifPresent(
         machine -> {
           assertThat(Vms.ofLabels(Vms.labels(machine.hardware()))).isEqualTo(machine.hardware());

@@ -9,7 +9,7 @@ import static dev.skein.system.parser.Texts.word;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.image.Descriptors;
+import dev.skein.cli.vm.DescriptorParser;
 import net.jqwik.api.Arbitrary;
 
 class VmdkPropertyTest extends ParserProperties {
@@ -37,7 +37,7 @@ class VmdkPropertyTest extends ParserProperties {
   boolean check(String input) {
     var extents =
         Bounded.parse(
-            () -> Descriptors.extents(input.getBytes(UTF_8)), IllegalArgumentException.class);
+            () -> DescriptorParser.extents(input.getBytes(UTF_8)), IllegalArgumentException.class);
     extents.ifPresent(all -> all.forEach(extent -> assertInside(extent.path())));
     return extents.isPresent();
   }

@@ -73,7 +73,7 @@ public final class SimulatedCluster {
   private final BudgetInvariant budgets = new BudgetInvariant();
   private final VolumeInvariant volumes = new VolumeInvariant();
   private final SimulatedVolumeJobs volumeJobs;
-  private final SimulatedMachines machines;
+  private final SimulatedVms machines;
   private final boolean hasVolumes;
   private final boolean hasMachines;
   private final boolean hasRoutes;
@@ -94,7 +94,7 @@ public final class SimulatedCluster {
   /// A cluster with other planners, to test that their bugs are noticed.
   public SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners) {
     hasVolumes = seed / 100 % 10 == 1;
-    hasMachines = SimulatedMachines.areIn(seed);
+    hasMachines = SimulatedVms.areIn(seed);
     hasRoutes = seed % 1_000 >= 200;
     var random = new SplittableRandom(seed);
     this.planners = planners;
@@ -104,7 +104,7 @@ public final class SimulatedCluster {
     this.log = new SimulatedLog(time, chance);
     this.user = new SimulatedUser(this, chance, ids);
     this.volumeJobs = new SimulatedVolumeJobs(this, chance, ids);
-    this.machines = new SimulatedMachines(this, chance, ids);
+    this.machines = new SimulatedVms(this, chance, ids);
     this.stacks = SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;
     log.read(this::committed);
   }
@@ -353,7 +353,7 @@ public final class SimulatedCluster {
     return leader;
   }
 
-  SimulatedMachines machines() {
+  SimulatedVms machines() {
     return machines;
   }
 
@@ -411,7 +411,7 @@ public final class SimulatedCluster {
                     .setAvailable(hasNetworks))
             .setFeatureLevel(Features.PROGRAM);
     if (hasMachines) {
-      SimulatedMachines.equip(description);
+      SimulatedVms.equip(description);
     }
     propose(
         ChangeSets.create(

@@ -71,8 +71,7 @@ class SimulatedClusterTest {
     var reached = new ConcurrentSkipListSet<String>();
     var failures = Simulate.failures(FIRST_SEED, SEEDS, reached::add);
     assertThat(failures.stream().map(Simulate.Failure::text)).isEmpty();
-    if (FIRST_SEED <= SimulatedMachines.SEEDS_START
-        && FIRST_SEED + SEEDS >= SimulatedMachines.SEEDS_END) {
+    if (FIRST_SEED <= SimulatedVms.SEEDS_START && FIRST_SEED + SEEDS >= SimulatedVms.SEEDS_END) {
       assertThat(reached).containsAll(MIGRATION_CASES);
     }
   }

@@ -8,10 +8,10 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.agent.task.TaskEvent;
-import dev.skein.worker.site.Custody;
-import dev.skein.worker.site.Custody.News;
-import dev.skein.worker.site.Custody.Stage;
-import dev.skein.worker.site.Custody.Verdict;
+import dev.skein.worker.site.MigrationState;
+import dev.skein.worker.site.MigrationState.Action;
+import dev.skein.worker.site.MigrationState.Event;
+import dev.skein.worker.site.MigrationState.Stage;
 import dev.skein.worker.site.Step;
 import java.io.IOException;
 import java.time.Duration;
@@ -25,8 +25,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// A node's virtual machines. Does what `QemuMigrator` does, with the real [Custody], but returns
-/// where that would block.
+/// A node's virtual machines. Does what `QemuMigrator` does, with the real [MigrationState], but
+/// returns where that would block.
 final class SimulatedMigrator {
   /// The steps of a migration that [#take] performs.
   static final Set<Step> STEPS =
@@ -52,7 +52,7 @@ final class SimulatedMigrator {
 
   // By task. They survive the daemon.
   private final Map<String, SimulatedQemu> machines = new TreeMap<>();
-  private final Map<String, Custody> notes = new TreeMap<>();
+  private final Map<String, MigrationState> notes = new TreeMap<>();
 
   // By job. They end with the daemon.
   private final Map<String, SimulatedStreams> departures = new TreeMap<>();
@@ -114,10 +114,10 @@ final class SimulatedMigrator {
 
   /// Whether a health probe has to wait.
   boolean isSlowed(String taskId) {
-    var custody = custody(taskId);
-    var streams = departures.get(custody.jobId());
+    var migrationState = custody(taskId);
+    var streams = departures.get(migrationState.jobId());
     return machine(taskId) != null
-        && (custody.stage() == Stage.RELEASED || (streams != null && streams.isFinishing()));
+        && (migrationState.stage() == Stage.RELEASED || (streams != null && streams.isFinishing()));
   }
 
   /// What the migrations have left behind; null for nothing.
@@ -155,28 +155,29 @@ final class SimulatedMigrator {
       var jobId = notes.get(id).jobId();
       recovered.add(jobId);
       cluster.machines().reach("a restart in " + custody(id).stage());
-      learn(id, News.INTERRUPTED, jobId);
+      learn(id, Event.INTERRUPTED, jobId);
     }
   }
 
   // ---- Custody
 
-  private Custody custody(String taskId) {
-    var note = notes.getOrDefault(taskId, Custody.NONE);
+  private MigrationState custody(String taskId) {
+    var note = notes.getOrDefault(taskId, MigrationState.NONE);
     var qemu = machine(taskId);
     var streams = departures.get(note.jobId());
     return note.given(qemu != null && qemu.held, streams != null && !streams.hasReleased());
   }
 
-  private Verdict learn(String taskId, News news, String jobId) {
-    var custody = custody(taskId);
-    var verdict = custody.on(news, jobId);
+  private Action learn(String taskId, Event news, String jobId) {
+    var migrationState = custody(taskId);
+    var verdict = migrationState.on(news, jobId);
     var qemu = machine(taskId);
-    if (custody.jobId().equals(jobId)) {
-      cluster.trace("%s has %s as %s, %s: %s", worker.id(), taskId, custody.stage(), news, verdict);
-      cluster.machines().reach(custody.stage() + " and " + news);
+    if (migrationState.jobId().equals(jobId)) {
+      cluster.trace(
+          "%s has %s as %s, %s: %s", worker.id(), taskId, migrationState.stage(), news, verdict);
+      cluster.machines().reach(migrationState.stage() + " and " + news);
     }
-    if (verdict == Verdict.KILL && custody.isIncoming()) {
+    if (verdict == Action.KILL && migrationState.isIncoming()) {
       var task = cluster.state().task(taskId);
       require(
           qemu == null
@@ -189,12 +190,12 @@ final class SimulatedMigrator {
       close(landings, jobId);
       remove(taskId);
       notes.remove(taskId);
-    } else if (verdict == Verdict.CONTINUE) {
+    } else if (verdict == Action.CONTINUE) {
       if (qemu != null) {
         qemu.held = false;
         qemu.resume();
       }
-      if (!custody.isIncoming()) {
+      if (!migrationState.isIncoming()) {
         notes.remove(taskId);
       }
     }
@@ -213,7 +214,7 @@ final class SimulatedMigrator {
     for (var id : List.copyOf(notes.keySet())) {
       var note = notes.get(id);
       if (note.isUnordered(jobIds)) {
-        learn(id, News.UNORDERED, note.jobId());
+        learn(id, Event.UNORDERED, note.jobId());
       }
     }
   }
@@ -229,7 +230,7 @@ final class SimulatedMigrator {
         return serve(job, report);
       }
       case STOP_SERVING -> {
-        learn(id, News.INTERRUPTED, job.getId());
+        learn(id, Event.INTERRUPTED, job.getId());
         close(departures, job.getId());
       }
       case MIRROR, HAND_OVER -> {
@@ -239,14 +240,14 @@ final class SimulatedMigrator {
         if (streams.isBroken()) {
           streams.breakOff();
           if (step == Step.HAND_OVER) {
-            learn(id, News.INTERRUPTED, job.getId());
+            learn(id, Event.INTERRUPTED, job.getId());
           }
           throw new IOException("the target does not answer");
         }
         return isTaken;
       }
       case LEAVE -> {
-        if (learn(id, News.SWITCHED, job.getId()) == Verdict.KILL) {
+        if (learn(id, Event.SWITCHED, job.getId()) == Action.KILL) {
           if (worker.isAssigned(id)) {
             return false;
           }
@@ -259,11 +260,11 @@ final class SimulatedMigrator {
       case AWAIT_GUEST -> {
         return awaitGuest(job, report);
       }
-      case CONTINUE -> learn(id, News.SWITCHED, job.getId());
+      case CONTINUE -> learn(id, Event.SWITCHED, job.getId());
       case MOVE_IN -> {
         return moveIn(job);
       }
-      case UNDO -> learn(id, News.FAILED, job.getId());
+      case UNDO -> learn(id, Event.FAILED, job.getId());
       default -> throw new IllegalArgumentException(step.name());
     }
     return true;
@@ -272,14 +273,14 @@ final class SimulatedMigrator {
   private boolean serve(VolumeJob job, VolumeReport.Builder report) throws IOException {
     var id = job.getTaskId();
     var qemu = machine(id);
-    if (!Custody.canBeginSending(job) || recovered.contains(job.getId())) {
+    if (!MigrationState.canBeginSending(job) || recovered.contains(job.getId())) {
       throw new IOException(RESTARTED);
     } else if (notes.containsKey(id)) {
       return false;
     } else if (qemu == null || !worker.has(id)) {
       throw new IOException("the machine does not run");
     } else {
-      notes.put(id, new Custody(Stage.SENDING, job.getId()));
+      notes.put(id, new MigrationState(Stage.SENDING, job.getId()));
       departures.put(job.getId(), new SimulatedStreams(qemu, time, chance));
       report.setPort(1);
     }
@@ -295,7 +296,7 @@ final class SimulatedMigrator {
     if (worker.isAssigned(id) || custody(id).isIncoming()) {
       return false;
     }
-    notes.put(id, new Custody(Stage.WAITING, job.getId()));
+    notes.put(id, new MigrationState(Stage.WAITING, job.getId()));
     var streams = cluster.worker(job.getSourceNodeId()).migrator().departures.get(job.getId());
     if (streams == null || streams.isBroken() || worker.isDiskFull()) {
       throw new IOException("cannot copy the machine");
@@ -320,7 +321,7 @@ final class SimulatedMigrator {
     if (streams == null || qemu == null || streams.isHopeless()) {
       throw new IOException(streams == null ? RESTARTED : "cannot copy the machine");
     } else if (streams.hasArrived()) {
-      notes.put(job.getTaskId(), new Custody(Stage.COMPLETE, job.getId()));
+      notes.put(job.getTaskId(), new MigrationState(Stage.COMPLETE, job.getId()));
       report.addAllTaskPorts(qemu.process.started().ports());
       return true;
     }
@@ -335,7 +336,7 @@ final class SimulatedMigrator {
     if (!worker.isConnected()) {
       placed.put(job.getId(), time.now());
     } else if (since.plus(PATIENCE).isBefore(time.now())) {
-      learn(job.getTaskId(), News.UNORDERED, job.getId());
+      learn(job.getTaskId(), Event.UNORDERED, job.getId());
     }
     return false;
   }
@@ -344,14 +345,14 @@ final class SimulatedMigrator {
   @Nullable TaskEvent takeOver(Task task, List<String> volumes) {
     var id = task.getId();
     var jobId = task.getMigrationId();
-    if (learn(id, News.SWITCHED, jobId) == Verdict.CONTINUE && !placed.containsKey(jobId)) {
+    if (learn(id, Event.SWITCHED, jobId) == Action.CONTINUE && !placed.containsKey(jobId)) {
       return null;
     }
     var qemu = machines.get(id);
     if (qemu == null
         || !custody(id).awaitsAgent(jobId)
         || volumes.stream().anyMatch(worker.volumes()::refuses)) {
-      learn(id, News.UNORDERED, jobId);
+      learn(id, Event.UNORDERED, jobId);
       return new TaskEvent.StartFailed("the node no longer has the task");
     }
     notes.remove(id);

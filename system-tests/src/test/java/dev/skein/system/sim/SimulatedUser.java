@@ -163,7 +163,7 @@ final class SimulatedUser {
     } else {
       spec.setMode(mode()).setUpdateConfig(updateConfig()).setRollbackConfig(rolloutConfig());
       if (cluster.hasMachines() && !chance.in(5)) {
-        SimulatedMachines.convert(spec.getTaskTemplateBuilder(), chance);
+        SimulatedVms.convert(spec.getTaskTemplateBuilder(), chance);
       }
       if (spec.getMode().hasReplicated() && chance.in(3)) {
         spec.setMaxUnavailable(chance.between(1, 2));

@@ -536,7 +536,7 @@ final class SimulatedWorker {
             .map(port -> PortConfig.newBuilder(port).setPublishedPort(nextPort++).build())
             .toList();
     return new TaskEvent.Started(
-        chance.between(100, 30_000), ports, null, isVm ? SimulatedMachines.STATUS : null);
+        chance.between(100, 30_000), ports, null, isVm ? SimulatedVms.STATUS : null);
   }
 
   /// Stopping continues even if the agent dies. Only a power failure ends the process sooner.

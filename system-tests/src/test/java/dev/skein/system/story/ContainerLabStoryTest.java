@@ -43,7 +43,7 @@ final class ContainerLabStoryTest {
 
   @Nested
   @Order(1)
-  final class Machine extends MachineStory {}
+  final class Vm extends VmStory {}
 
   @Nested
   @Order(1)

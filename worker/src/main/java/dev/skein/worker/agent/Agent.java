@@ -9,7 +9,7 @@ import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
-import dev.skein.worker.agent.effect.Migrations;
+import dev.skein.worker.agent.effect.MigrationTracker;
 import dev.skein.worker.agent.effect.Prober;
 import dev.skein.worker.agent.effect.TaskRunner;
 import dev.skein.worker.agent.log.LogPublisher;
@@ -92,7 +92,7 @@ public final class Agent implements AutoCloseable {
       ManagerConnector connector,
       Map<String, TaskRuntime> runtimes,
       TaskNetwork network,
-      Migrations migrations,
+      MigrationTracker migrations,
       Consumer<List<MeshService>> mesh,
       Journal journal,
       NodeDescription description,

@@ -15,7 +15,7 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
-import dev.skein.worker.runtime.vm.VmRuntime;
+import dev.skein.worker.vm.VmRuntime;
 import dev.skein.worker.volume.VolumeCensus;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/// Takes the [Step]s of a migration that concern the machine, and follows [Custody]. Thread-safe;
-/// calls block. Before the switch, each failure ends the job.
+/// Takes the [Step]s of a migration that concern the machine, and follows [MigrationState].
+/// Thread-safe; calls block. Before the switch, each failure ends the job.
 public interface Migrator {
-  /// See [Step#SERVE]. Closing the result is [Custody.News#INTERRUPTED].
+  /// See [Step#SERVE]. Closing the result is [MigrationState.News#INTERRUPTED].
   ///
   /// @param volumes the directory that has `NAME/` for each volume
   Copier.Serving serve(VolumeOrder order, Path volumes) throws IOException, InterruptedException;
@@ -49,6 +49,6 @@ public interface Migrator {
   /// See [Step#UNDO].
   void undo(VolumeJob job) throws IOException;
 
-  /// All other jobs are [Custody.News#UNORDERED]. Does not block.
+  /// All other jobs are [MigrationState.News#UNORDERED]. Does not block.
   void retain(Set<String> jobIds);
 }

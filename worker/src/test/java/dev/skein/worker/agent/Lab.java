@@ -38,7 +38,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kind;
-import dev.skein.worker.agent.effect.Migrations;
+import dev.skein.worker.agent.effect.MigrationTracker;
 import dev.skein.worker.runtime.TaskRuntime;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptor;
@@ -208,7 +208,7 @@ public final class Lab implements AutoCloseable {
               this::channel,
               Map.of(runtime.kind().id(), runtime),
               new SimulatedPorts(),
-              Migrations.NONE,
+              MigrationTracker.NONE,
               table -> {
                 mesh = table;
                 onMesh.accept(table);

@@ -14,7 +14,7 @@ import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.worker.runtime.container.ContainerRuntime;
-import dev.skein.worker.runtime.vm.VmRuntime;
+import dev.skein.worker.vm.VmRuntime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -11,10 +11,10 @@ import dev.skein.cli.image.BuildProgress;
 import dev.skein.cli.image.BuilderExport;
 import dev.skein.cli.image.ImageBuilder;
 import dev.skein.cli.image.ImageUploader;
-import dev.skein.cli.image.Importer;
-import dev.skein.cli.image.Scratch;
 import dev.skein.cli.image.UserCache;
 import dev.skein.cli.image.Workspace;
+import dev.skein.cli.vm.ImageImporter;
+import dev.skein.cli.vm.ImportWorkspace;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.ImageArchive;
 import dev.skein.host.oci.ImageImport;
@@ -145,8 +145,9 @@ public final class ImageTransfers {
           "%1$s is a directory: pack it, as with \"tar -C %1$s -c . |\"".formatted(file));
     }
     try (var workspace = new Workspace()) {
-      var scratch = new Scratch(workspace, cache.scratch(), context.environment(), activity);
-      var result = new Importer(scratch, activity, settings, name).read(file, format);
+      var scratch =
+          new ImportWorkspace(workspace, cache.scratch(), context.environment(), activity);
+      var result = new ImageImporter(scratch, activity, settings, name).read(file, format);
       send(result.image().withTags(List.of(name.familiar())), isManager);
       context.println(result.image().top().digest());
       result.advice().forEach(activity::say);

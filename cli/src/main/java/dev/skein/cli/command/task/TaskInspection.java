@@ -1,6 +1,6 @@
 package dev.skein.cli.command.task;
 
-import dev.skein.cli.command.volume.MigrateCommand;
+import dev.skein.cli.command.vm.MigrateCommand;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;

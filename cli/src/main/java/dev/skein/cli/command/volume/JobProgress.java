@@ -22,8 +22,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Follows moves, backups and restores that the leader carries out, and says how each has ended.
-final class JobProgress {
-  static final List<Flag> FLAGS =
+public final class JobProgress {
+  public static final List<Flag> FLAGS =
       List.of(
           Flag.bool("detach", 'd', "Print the id of the job, and do not wait for it"),
           Flag.bool("quiet", 'q', "Print no progress"));
@@ -53,7 +53,7 @@ final class JobProgress {
   }
 
   /// Prints the warnings, waits for the jobs' ends as [#FLAGS] say, and returns the exit code.
-  static int follow(CommandContext context, Arguments arguments, VolumeJobList begun)
+  public static int follow(CommandContext context, Arguments arguments, VolumeJobList begun)
       throws IOException {
     begun.getWarningsList().forEach(context::warn);
     context.err().flush();

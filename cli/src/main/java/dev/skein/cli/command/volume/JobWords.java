@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Locale;
 
 /// Words for jobs on volumes.
-final class JobWords {
+public final class JobWords {
   /// As restic shows the ids of snapshots.
   private static final int SNAPSHOT_CHARS = 8;
 
@@ -33,7 +33,7 @@ final class JobWords {
         : String.join(", ", status.getJob().getVolumesList());
   }
 
-  static boolean migrates(VolumeJobStatus status) {
+  public static boolean migrates(VolumeJobStatus status) {
     return status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_MIGRATION;
   }
 
@@ -69,7 +69,7 @@ final class JobWords {
   }
 
   /// As `data (2GiB) from w1 to w2`.
-  static String move(VolumeJobStatus status) {
+  public static String move(VolumeJobStatus status) {
     var size = migrates(status) ? "" : " (%s)".formatted(Human.bytes(status.getJob().getBytes()));
     return "%s%s from %s to %s"
         .formatted(volumes(status), size, status.getSource(), status.getTarget());

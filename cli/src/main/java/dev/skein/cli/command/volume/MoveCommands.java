@@ -29,7 +29,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.stream.Collectors;
 
 /// `skein volume move`, `jobs`, `cancel`, `recover` and `discard`.
-final class MoveCommands {
+public final class MoveCommands {
   /// The volumes of all nodes.
   static final Naming VOLUMES = new Naming("/skein/v1/volumes", "Name");
 
@@ -37,7 +37,7 @@ final class MoveCommands {
   private static final Naming JOBS = new Naming(JOBS_ROUTE, "Job.ID");
 
   /// Measuring or deleting many files takes long.
-  static final int PATIENCE_SECONDS = 900;
+  public static final int PATIENCE_SECONDS = 900;
 
   private MoveCommands() {}
 

@@ -32,7 +32,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// `skein volume backup`, `snapshots` and `restore`.
-final class VolumeBackupCommands {
+public final class VolumeBackupCommands {
   /// A node may take long to open a repository.
   static final int SECONDS = 900;
 
@@ -248,7 +248,7 @@ final class VolumeBackupCommands {
     }
   }
 
-  static VolumeJobList post(EngineClient client, Query target, @Nullable Message request)
+  public static VolumeJobList post(EngineClient client, Query target, @Nullable Message request)
       throws IOException {
     return client.post(target, request, VolumeJobList.getDefaultInstance());
   }

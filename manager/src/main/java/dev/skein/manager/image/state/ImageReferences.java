@@ -1,6 +1,6 @@
 package dev.skein.manager.image.state;
 
-import dev.skein.manager.fact.KeptDisks;
+import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.Image;
 import dev.skein.state.ClusterState;

@@ -1,7 +1,7 @@
 package dev.skein.manager.image.state;
 
-import dev.skein.manager.fact.KeptDisks;
-import dev.skein.manager.fact.Migrations;
+import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.ImageName;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskImages;

@@ -1,6 +1,6 @@
 package dev.skein.manager.image.transfer;
 
-import dev.skein.manager.fact.Migrations;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.ImageName;
 import dev.skein.model.TaskImages;
 import dev.skein.model.TaskStates;

@@ -1,13 +1,13 @@
 package dev.skein.manager.plan.claim;
 
 import dev.skein.manager.fact.ClaimHolders;
-import dev.skein.manager.fact.KeptDisks;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Features;
 import dev.skein.model.TaskStates;

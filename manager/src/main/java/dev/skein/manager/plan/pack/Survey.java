@@ -1,7 +1,6 @@
 package dev.skein.manager.plan.pack;
 
 import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Updates;
@@ -9,9 +8,10 @@ import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.Demand;
-import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.volume.VolumeTargets;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;

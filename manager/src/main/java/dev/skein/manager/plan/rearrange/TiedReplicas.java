@@ -1,10 +1,10 @@
 package dev.skein.manager.plan.rearrange;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeHomes;
-import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.volume.VolumeTargets;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;

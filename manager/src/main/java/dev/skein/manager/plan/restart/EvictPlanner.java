@@ -3,7 +3,6 @@ package dev.skein.manager.plan.restart;
 import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.VolumeHomes;
@@ -13,9 +12,10 @@ import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.migrate.Evacuation;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.vm.plan.VmDrainAction;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodeStates;
@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// If a drain moves volumes, replicas that have some keep running until a job moves them.
 /// The deadline ends their stay only when no move from the node is under way. Virtual machines stay
-/// for their [Evacuation].
+/// for their [VmDrainAction].
 public final class EvictPlanner implements Planner {
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
 
@@ -169,7 +169,7 @@ public final class EvictPlanner implements Planner {
 
     private boolean migrates(Task task, Node node) {
       return Requirements.isDrained(node)
-          ? new Evacuation(state, node, task, now).stays()
+          ? new VmDrainAction(state, node, task, now).stays()
           : Migrations.isMigrating(state, task);
     }
 

@@ -1,8 +1,8 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;

@@ -1,7 +1,6 @@
 package dev.skein.manager.plan.volume;
 
 import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.fact.VolumeJobs;
@@ -9,9 +8,10 @@ import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.migrate.Evacuation;
-import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.plan.VmDrainAction;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -38,14 +38,14 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Migrates the virtual machines off each drained node, each by its [Evacuation].
+/// Migrates the virtual machines off each drained node, each by its [VmDrainAction].
 ///
 /// Moves the other volumes off each node that is drained with `move_volumes`, one group at a time.
 /// A group whose move has failed is tried again after a pause, on another node if there is one.
 ///
 /// Runs before the planner that evicts tasks, which lets replicas stay while their volumes move.
 public final class DrainPlanner implements Planner {
-  private static final String ORIGIN = Evacuation.ORIGIN;
+  private static final String ORIGIN = VmDrainAction.ORIGIN;
 
   /// An attempt may stop the replicas, so a drain does not try for ever.
   static final int ATTEMPTS_MAX = 3;
@@ -86,7 +86,7 @@ public final class DrainPlanner implements Planner {
     var migrates = false;
     for (var node : nodes) {
       for (var task : machines(state, node)) {
-        migrates |= migrate(new Evacuation(state, node, task, now), rules, plan);
+        migrates |= migrate(new VmDrainAction(state, node, task, now), rules, plan);
       }
     }
     // The state does not show yet that machines have these migrations, or wait for them.
@@ -123,7 +123,7 @@ public final class DrainPlanner implements Planner {
   }
 
   /// @return whether a migration begins
-  private boolean migrate(Evacuation machine, VolumeJobRules rules, Plan.Builder plan) {
+  private boolean migrate(VmDrainAction machine, VolumeJobRules rules, Plan.Builder plan) {
     var key = new DirtyKey.OfNode(machine.node().getId());
     if (machine.now().isBefore(machine.deadline())) {
       plan.wake(key, machine.deadline());
@@ -235,7 +235,7 @@ public final class DrainPlanner implements Planner {
         .filter(
             group ->
                 group.tasks().stream()
-                    .noneMatch(task -> new Evacuation(state, node, task, now).stays()))
+                    .noneMatch(task -> new VmDrainAction(state, node, task, now).stays()))
         .filter(
             group ->
                 group.claims().stream()

@@ -1,11 +1,11 @@
 package dev.skein.manager.plan.volume;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Wait;
-import dev.skein.manager.plan.migrate.MigrationRules;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;

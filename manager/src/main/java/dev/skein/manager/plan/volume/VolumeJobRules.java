@@ -1,12 +1,12 @@
 package dev.skein.manager.plan.volume;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
-import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Features;
 import dev.skein.model.NodeStates;

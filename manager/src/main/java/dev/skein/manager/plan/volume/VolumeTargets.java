@@ -1,13 +1,13 @@
 package dev.skein.manager.plan.volume;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.claim.ClaimPlanner;
-import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Features;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;

@@ -1,6 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Capability;
@@ -76,12 +77,12 @@ record NodeIntake(Intake intake) {
         .limit(FORMER_NODES)
         .forEach(taken::addFormerNodeIds);
     if (told.hasVm()) {
-      taken.setVm(VmIntake.support(intake, told.getVm()));
+      taken.setVm(VmReportSanitizer.support(intake, told.getVm()));
     }
     if (told.hasVolumes()) {
       taken.setVolumes(VolumeIntake.names(told.getVolumes()));
     }
-    taken.addAllKeptDisks(VmIntake.disks(intake, told.getKeptDisksList()));
+    taken.addAllKeptDisks(VmReportSanitizer.disks(intake, told.getKeptDisksList()));
     networks(told, taken);
     return taken.build();
   }
@@ -240,7 +241,7 @@ record NodeIntake(Intake intake) {
               .setOutput(intake.text("probe's output", health.getOutput(), PROBE_CHARS)));
     }
     if (told.hasVm()) {
-      taken.setVm(VmIntake.status(intake, told.getVm()));
+      taken.setVm(VmReportSanitizer.status(intake, told.getVm()));
     }
     return taken.addAllPorts(intake.ports(told.getPortsList())).build();
   }

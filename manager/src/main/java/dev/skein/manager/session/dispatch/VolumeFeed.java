@@ -4,7 +4,6 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_COPYING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.rpc.Rejection;
@@ -12,6 +11,7 @@ import dev.skein.manager.session.feed.Assignment;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkMembers;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentMessage;

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Mounts;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeVolumeNames;

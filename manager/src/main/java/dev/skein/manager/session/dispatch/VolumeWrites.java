@@ -1,8 +1,8 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.session.feed.FeedOutput;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.BackupSettings;
 import dev.skein.model.Features;
 import dev.skein.model.Times;

@@ -1,9 +1,9 @@
 package dev.skein.manager.session.feed;
 
-import dev.skein.manager.fact.KeptDisks;
 import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.AssignedTask;

@@ -1,9 +1,9 @@
 package dev.skein.manager.session.network;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.session.network.NetworkMembers.MemberKey;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Network;

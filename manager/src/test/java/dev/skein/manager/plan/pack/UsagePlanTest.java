@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.volume.MachineWorld;
+import dev.skein.manager.plan.volume.VmWorld;
 import dev.skein.manager.plan.volume.VolumeWorld;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.DiscreteGenericResource;
@@ -210,9 +210,9 @@ class UsagePlanTest {
     var spec = mounting("erp", "disk");
     spec.getTaskTemplateBuilder().setRuntime("vm");
     var fleet = three().run(spec, cpus(0.5, 0.5), "c").stores("c", "disk", 5_000);
-    MachineWorld.join(fleet.world, "a", VmSupport.Builder::clearCpuModels);
-    List.of("b", "c").forEach(node -> MachineWorld.join(fleet.world, node, _ -> {}));
-    MachineWorld.boot(fleet.world, fleet.world.task("erp-1"));
+    VmWorld.join(fleet.world, "a", VmSupport.Builder::clearCpuModels);
+    List.of("b", "c").forEach(node -> VmWorld.join(fleet.world, node, _ -> {}));
+    VmWorld.boot(fleet.world, fleet.world.task("erp-1"));
 
     assertThat(fleet.moves()).containsExactly("erp.1 c>b");
     assertThat(fleet.plan().getMoves(0).getMove().getLive()).isTrue();

@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.volume;
 
-import static dev.skein.manager.plan.volume.MachineWorld.machine;
+import static dev.skein.manager.plan.volume.VmWorld.machine;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FAILED;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 import static java.util.Objects.requireNonNull;
@@ -10,14 +10,14 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.RearrangeAdmission;
-import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.image.state.ServiceImages;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Accelerator;
@@ -48,7 +48,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class MigrationTest {
-  private final MachineWorld lab = new MachineWorld();
+  private final VmWorld lab = new VmWorld();
   private final World world = lab.world;
 
   private Task startBeside(ServiceSpec.Builder spec) {
@@ -230,7 +230,7 @@ class MigrationTest {
     drain(Duration.ofHours(1), false);
     assertThat(lab.jobs()).isEmpty();
 
-    MachineWorld.boot(world, world.running("erp").getFirst());
+    VmWorld.boot(world, world.running("erp").getFirst());
     world.work();
     assertThat(lab.job().getTargetNodeId()).isEqualTo("a");
   }

@@ -65,7 +65,7 @@ public final class TaskRunner {
   private final Executor blocking;
   private final Prober prober;
   private final TaskFiles files;
-  private final Migrations migrations;
+  private final MigrationTracker migrations;
   private final BiConsumer<String, TaskEvent> events;
   private final List<RunningTask> found = new ArrayList<>();
   private final Map<String, Ready> ready = new ConcurrentHashMap<>();
@@ -101,7 +101,7 @@ public final class TaskRunner {
       Executor blocking,
       Prober prober,
       TaskFiles files,
-      Migrations migrations,
+      MigrationTracker migrations,
       Timeouts timeouts,
       BiConsumer<String, TaskEvent> events) {
     this.tasks = tasks;

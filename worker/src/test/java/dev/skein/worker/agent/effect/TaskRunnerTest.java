@@ -87,7 +87,7 @@ final class TaskRunnerTest {
         blocking,
         new Prober("127.0.0.1", _ -> Optional.empty(), System::nanoTime),
         new TaskFiles(new MemoryDirectories("runner-test")),
-        Migrations.NONE,
+        MigrationTracker.NONE,
         new TaskRunner.Timeouts(operation, stop),
         (id, event) -> {
           events.put(id, event);

@@ -1,0 +1,105 @@
+package dev.skein.cli.command.vm;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.command.volume.JobProgress;
+import dev.skein.cli.command.volume.JobWords;
+import dev.skein.cli.command.volume.MoveCommands;
+import dev.skein.cli.command.volume.VolumeBackupCommands;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.ClientAction;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.progress.Poller;
+import dev.skein.model.Quantity;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.MigrateTaskRequest;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskReplacement;
+import dev.skein.proto.v1.TaskState;
+import java.io.IOException;
+
+/// `skein task migrate`, whose job is one of those on volumes.
+public final class MigrateCommand {
+  private static final long WAIT_NANOS = 200_000_000;
+
+  private MigrateCommand() {}
+
+  public static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS] TASK|SERVICE[.SLOT]",
+            "Move a running virtual machine with its disks to another node. It keeps its addresses"
+                + " and its open connections, and pauses for a moment.")
+        .flags(
+            Flag.string("to", "node", "Node that gets the machine (default: the best one)"),
+            Flag.of("rate", "bytes", "Copy at most this much in a second", Quantity::bytes),
+            Flag.bool("cold", "If it can't migrate, restart it there, with its volumes"),
+            Flag.bool("dry-run", "Only check the migration, and show where it would go"))
+        .flags(JobProgress.FLAGS)
+        .examples("skein task migrate erp", "skein task migrate erp.2 --to w2 --rate 50m")
+        .calls(
+            MoveCommands.PATIENCE_SECONDS,
+            ClientAction.needing("the migration of tasks", MigrateCommand::migrate));
+  }
+
+  private static int migrate(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    arguments.refuseEmpty("to");
+    var request =
+        MigrateTaskRequest.newBuilder()
+            .setTo(arguments.text("to", ""))
+            .setCold(arguments.is("cold"))
+            .setDryRun(arguments.is("dry-run"));
+    arguments.all("rate", Long.class).forEach(request::setBytesPerSecond);
+    var task = Query.of("/skein/v1/tasks", arguments.name(0));
+    var begun = VolumeBackupCommands.post(client, task.path("/migrate"), request.build());
+    if (!request.getDryRun() && !begun.hasReplacement()) {
+      return JobProgress.follow(context, arguments, begun);
+    }
+    begun.getWarningsList().forEach(context::warn);
+    if (begun.hasReplacement()) {
+      return replace(context, arguments, client, begun.getReplacement());
+    }
+    var job = begun.getJobs(0);
+    context.println(
+        "Would %s %s.".formatted(JobWords.migrates(job) ? "migrate" : "move", JobWords.move(job)));
+    return ExitCode.SUCCESS;
+  }
+
+  private static int replace(
+      CommandContext context, Arguments arguments, EngineClient client, TaskReplacement begun)
+      throws IOException {
+    var what =
+        "%s on %s with a new task on %s"
+            .formatted(begun.getTask(), begun.getSource(), begun.getTarget());
+    if (arguments.is("dry-run") || arguments.is("detach")) {
+      context.println(arguments.is("dry-run") ? "Would replace " + what + "." : begun.getTaskId());
+      return ExitCode.SUCCESS;
+    }
+
+    var target = Query.of("/tasks", begun.getTaskId()).toString();
+    var poller =
+        Poller.armed(context, WAIT_NANOS, () -> client.get(target, Task.getDefaultInstance()));
+    var isInterrupted = context.interrupts().await(WAIT_NANOS);
+    // The leader gives a replacement up after ten minutes.
+    while (!isInterrupted && poller.next()) {
+      var task = poller.answer();
+      if (!TaskStates.isLive(task)) {
+        var err = task.getStatus().getErr();
+        throw new FailureException(
+            "the new task %s did not run%s"
+                .formatted(begun.getTaskId(), err.isEmpty() ? "" : ": " + err));
+      }
+      if (task.getStatus().getState() == TaskState.TASK_STATE_RUNNING) {
+        if (!arguments.is("quiet")) {
+          context.announce("Replaced " + what + ".");
+        }
+        return ExitCode.SUCCESS;
+      }
+    }
+    return ExitCode.UNKNOWN;
+  }
+}

@@ -1,0 +1,5 @@
+/// `skein task migrate`.
+@NullMarked
+package dev.skein.cli.command.vm;
+
+import org.jspecify.annotations.NullMarked;

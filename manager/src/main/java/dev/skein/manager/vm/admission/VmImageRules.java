@@ -1,0 +1,127 @@
+package dev.skein.manager.vm.admission;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+import static dev.skein.manager.rpc.Rejection.precondition;
+
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Features;
+import dev.skein.model.ImageName;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Image;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.VmSpec;
+import dev.skein.state.ClusterState;
+import dev.skein.state.StoredImages;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// What follows from the image of a virtual machine: its hardware, and the base of its kept disk.
+public final class VmImageRules {
+  private VmImageRules() {}
+
+  /// The spec with the hardware that its image names. The record always has the memory, so that the
+  /// guest gets what the scheduler has reserved.
+  public static ServiceSpec filled(ClusterState state, ServiceSpec before, ServiceSpec spec) {
+    if (!Vms.isVm(spec.getTaskTemplate())) {
+      return spec;
+    }
+    var labels = before.getTaskTemplate().getVm().getImageLabelsMap();
+    if (labels.isEmpty() || !image(before).equals(image(spec))) {
+      var hardware = VmSpec.getDefaultInstance();
+      try {
+        hardware = Vms.ofLabels(labels(state, spec));
+      } catch (IllegalArgumentException _) {
+        // `check` refuses the image.
+      }
+      var memory = Vms.filled(hardware, Map.of()).getMemoryBytes();
+      labels = Vms.labels(hardware.toBuilder().setMemoryBytes(memory).build());
+    }
+    var filled = spec.toBuilder();
+    filled.getTaskTemplateBuilder().getVmBuilder().clearImageLabels().putAllImageLabels(labels);
+    return filled.build();
+  }
+
+  /// Checks a new service, or a change of one.
+  public static void check(
+      ClusterState state, ServiceSpec before, ServiceSpec spec, List<String> warnings)
+      throws Rejection {
+    var task = spec.getTaskTemplate();
+    var data = task.getVm().getUserData();
+    if (!data.isEmpty() && !data.matches("(?is)(#|content-type:|mime-version:).*")) {
+      warnings.add("cloud-init ignores the user data: begin it with #cloud-config or #!");
+    }
+    checkKept(state, before, spec);
+    if (image(before).equals(image(spec))) {
+      return;
+    }
+    var labels = labels(state, spec);
+    if (RuntimeKind.of(task) == RuntimeKind.CONTAINER
+        && labels.keySet().stream().anyMatch(name -> name.startsWith(Vms.LABEL))) {
+      throw invalid(
+          "the image %s holds a virtual machine: run it with --vm, or with x-skein.vm in a Compose"
+              + " file",
+          image(spec).replaceFirst("@.*", ""));
+    }
+    if (!Vms.isVm(task)) {
+      return;
+    }
+    try {
+      var _ = Vms.ofLabels(labels);
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("%s", String.valueOf(wrong.getMessage()));
+    }
+    if (task.getVm().getMemoryBytes() == 0 && stored(state, spec) == null) {
+      warnings.add(
+          "the guest gets %d MiB, because only the cluster's own images can name their memory: set it with --memory"
+              .formatted(Vms.hardware(task).getMemoryBytes() >> 20));
+    }
+  }
+
+  private static void checkKept(ClusterState state, ServiceSpec before, ServiceSpec spec)
+      throws Rejection {
+    if (Vms.keepsRoot(spec.getTaskTemplate().getContainerSpec())
+        && Features.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+      throw precondition(
+          "not all managers can keep a system container's root yet: update skein on them");
+    }
+    var kept = keptVolume(before);
+    if (!kept.isEmpty() && kept.equals(keptVolume(spec)) && !isSame(image(before), image(spec))) {
+      throw invalid(
+          "service %s can't change its image: the volume %s holds only the guest's changes to %s."
+              + " Upgrade inside the guest, or begin anew from the new image with another volume"
+              + " (--keep-disk) or with none (--keep-disk-rm)",
+          spec.getName(), kept, image(before));
+    }
+  }
+
+  /// A digest decides where both names have one. Otherwise the node compares the disks.
+  static boolean isSame(String one, String other) {
+    var a = ImageName.parse(one);
+    var b = ImageName.parse(other);
+    return (a.digest().isEmpty() || b.digest().isEmpty())
+        ? ImageName.parse(one.replaceFirst("@.*", ""))
+            .equals(ImageName.parse(other.replaceFirst("@.*", "")))
+        : a.digest().equals(b.digest());
+  }
+
+  private static String keptVolume(ServiceSpec spec) {
+    return Vms.keptVolume(spec.getTaskTemplate().getContainerSpec());
+  }
+
+  private static Map<String, String> labels(ClusterState state, ServiceSpec spec) {
+    var image = stored(state, spec);
+    return image == null ? Map.of() : image.getLabelsMap();
+  }
+
+  private static @Nullable Image stored(ClusterState state, ServiceSpec spec) {
+    var name = image(spec);
+    return ImageName.isValid(name) ? StoredImages.find(state, ImageName.parse(name)) : null;
+  }
+
+  private static String image(ServiceSpec spec) {
+    return spec.getTaskTemplate().getContainerSpec().getImage();
+  }
+}

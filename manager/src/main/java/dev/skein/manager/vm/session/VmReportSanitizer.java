@@ -1,0 +1,93 @@
+package dev.skein.manager.vm.session;
+
+import dev.skein.manager.session.feed.Intake;
+import dev.skein.model.ImageName;
+import dev.skein.model.Mounts;
+import dev.skein.proto.v1.KeptDisk;
+import dev.skein.proto.v1.VmSpec;
+import dev.skein.proto.v1.VmStatus;
+import dev.skein.proto.v1.VmSupport;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+
+/// As [Intake], for what nodes say about virtual machines.
+public final class VmReportSanitizer {
+  private static final int NAME_CHARS = 64;
+  private static final int MACHINE_TYPES = 128;
+  private static final int CPU_MODELS = 256;
+  private static final int DISKS_BYTES = 64 << 10;
+
+  private VmReportSanitizer() {}
+
+  public static VmSupport support(Intake intake, VmSupport told) {
+    return VmSupport.newBuilder()
+        .setAccelerator(known(told.getAccelerator()))
+        .setQemuVersion(name(intake, told.getQemuVersion()))
+        .addAllMachineTypes(names(intake, told.getMachineTypesList(), MACHINE_TYPES))
+        .addAllCpuModels(names(intake, told.getCpuModelsList(), CPU_MODELS))
+        .setUefi(told.getUefi())
+        .build();
+  }
+
+  /// One disk of each image comes first, so that the limit leaves images in use.
+  public static List<KeptDisk> disks(Intake intake, List<KeptDisk> told) {
+    var images = new HashSet<String>();
+    var ranked = new LinkedHashSet<KeptDisk>();
+    told.stream().filter(disk -> images.add(disk.getImage())).forEach(ranked::add);
+    ranked.addAll(told);
+    var taken = new ArrayList<KeptDisk>();
+    var bytes = 0;
+    for (var disk : ranked) {
+      bytes += disk.getSerializedSize();
+      if (bytes > DISKS_BYTES) {
+        intake.remark("%d kept disks left out", ranked.size() - taken.size());
+        break;
+      }
+      if (Mounts.isName(disk.getVolume()) && ImageName.isValid(disk.getImage())) {
+        taken.add(
+            KeptDisk.newBuilder()
+                .setVolume(disk.getVolume())
+                .setImage(disk.getImage())
+                .setOldCopy(disk.getOldCopy())
+                .build());
+      }
+    }
+    return taken;
+  }
+
+  public static VmStatus status(Intake intake, VmStatus told) {
+    var hardware = told.getHardware();
+    return VmStatus.newBuilder()
+        .setAccelerator(known(told.getAccelerator()))
+        .setHardware(
+            VmSpec.newBuilder()
+                .setCpus((int) intake.amount("CPUs", hardware.getCpus()))
+                .setMemoryBytes(intake.amount("memory", hardware.getMemoryBytes()))
+                .setFirmware(known(hardware.getFirmware()))
+                .setDiskBus(known(hardware.getDiskBus()))
+                .setNetworkCard(known(hardware.getNetworkCard()))
+                .setMachineType(name(intake, hardware.getMachineType()))
+                .setCpuModel(name(intake, hardware.getCpuModel())))
+        .build();
+  }
+
+  /// A value of a newer version becomes UNSPECIFIED.
+  private static <E extends Enum<E>> E known(E told) {
+    return told.name().equals("UNRECOGNIZED")
+        ? told.getDeclaringClass().getEnumConstants()[0]
+        : told;
+  }
+
+  private static List<String> names(Intake intake, List<String> told, int max) {
+    if (told.size() > max) {
+      intake.remark("%d of QEMU's names left out", told.size() - max);
+    }
+    return told.stream().limit(max).map(each -> name(intake, each)).toList();
+  }
+
+  private static String name(Intake intake, String told) {
+    return intake.line("name of QEMU's", told, NAME_CHARS);
+  }
+}

@@ -1,0 +1,118 @@
+package dev.skein.manager.vm.state;
+
+import dev.skein.manager.fact.ClaimHolders;
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.VolumeGroup;
+import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.model.Features;
+import dev.skein.model.ImageName;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/// The disks of machines and the roots of system containers. Pure.
+public final class KeptDisks {
+  private KeptDisks() {}
+
+  /// The images below the disks that the nodes keep, each with one such disk in words.
+  public static Map<ImageName, String> images(ClusterState state) {
+    var images = new HashMap<ImageName, String>();
+    for (var node : ClaimHolders.of(state)) {
+      for (var disk : node.getDescription().getKeptDisksList()) {
+        images.putIfAbsent(
+            ImageName.parse(disk.getImage()),
+            "the disk in the %s %s on node %s"
+                .formatted(
+                    disk.getOldCopy() ? "old copy" : "volume",
+                    disk.getVolume(),
+                    NodeNames.of(node)));
+      }
+    }
+    return images;
+  }
+
+  /// The volume that the service's spec names for its disk, with its placeholders, or "".
+  public static String volume(Service service) {
+    return Vms.keptVolume(service.getSpec().getTaskTemplate().getContainerSpec());
+  }
+
+  /// Whether the task has started with a disk that no volume keeps, and is to go on.
+  public static boolean isUnkept(Service service, Task task) {
+    var revision = Revisions.find(service, task.getSpecVersion());
+    return revision != null
+        && Vms.hasDisk(revision.getTask())
+        && Vms.keptVolume(revision.getTask().getContainerSpec()).isEmpty()
+        && TaskStates.wantsToRun(task)
+        && task.getStatus().hasContainerStatus()
+        && !TaskStates.isTerminal(task.getStatus().getState());
+  }
+
+  /// Whether the service's last change has exchanged one kept disk for another.
+  public static boolean isExchanged(Service service) {
+    var former = Vms.keptVolume(service.getPreviousSpec().getTaskTemplate().getContainerSpec());
+    return !former.isEmpty() && !former.equals(volume(service));
+  }
+
+  /// The nodes on which the volume of a slot has a disk already. An older node does not list its
+  /// disks, so its claim counts.
+  public static List<Node> holders(ClusterState state, Service service, int slot) {
+    var name = service.getSpec().getName();
+    var claim = VolumeClaim.newBuilder().setService(name).setVolume(volume(service)).build();
+    Predicate<Node> lists =
+        node ->
+            node.getDescription().getKeptDisksList().stream()
+                .anyMatch(
+                    disk ->
+                        !disk.getOldCopy()
+                            && disk.getVolume()
+                                .equals(VolumeGroup.name(state, node.getId(), claim, slot)));
+    Predicate<Node> claims = node -> claims(node, service, slot);
+    return ClaimHolders.of(state).stream()
+        .filter(node -> (listsDisks(state, node) ? lists : claims).test(node))
+        .toList();
+  }
+
+  private static boolean claims(Node node, Service service, int slot) {
+    return node.getVolumeClaimsList().stream()
+        .filter(claim -> claim.getService().equals(service.getSpec().getName()))
+        .anyMatch(
+            claim ->
+                claim.getVolume().equals(volume(service)) && claim.getSlotsList().contains(slot));
+  }
+
+  private static boolean listsDisks(ClusterState state, Node node) {
+    return Math.min(Features.level(state.cluster()), Features.level(node))
+        >= Feature.FEATURE_PROJECTS_VALUE;
+  }
+
+  /// The nodes on which slots must start with their kept disks, as far as no task has claimed those
+  /// yet: where the volume has a disk, or else where the disk runs that it adopts.
+  public static Map<Integer, String> homes(ClusterState state, Service service) {
+    var homes = new HashMap<Integer, String>();
+    if (volume(service).isEmpty()) {
+      return homes;
+    }
+    for (var task : state.tasksOfService(service.getId())) {
+      var slot = task.getSlot();
+      if (slot > 0 && slot <= VolumeHomes.SLOT_MAX && isUnkept(service, task)) {
+        var holders = holders(state, service, slot).stream().map(Node::getId).toList();
+        homes.put(
+            slot,
+            holders.isEmpty() || holders.contains(task.getNodeId())
+                ? task.getNodeId()
+                : holders.getFirst());
+      }
+    }
+    return homes;
+  }
+}

@@ -1,0 +1,25 @@
+package dev.skein.worker.agent.effect;
+
+import dev.skein.proto.v1.Task;
+import dev.skein.worker.runtime.RunningTask;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/// What the agent must know of tasks that change their node while they run. Thread-safe; calls
+/// block.
+public interface MigrationTracker {
+  MigrationTracker NONE = new MigrationTracker() {};
+
+  /// Hears that a task which is no longer this node's is about to be stopped.
+  default void stopping(String taskId) {}
+
+  /// Continues a task that its assignment shows as migrated to this node. It may have ended.
+  default RunningTask takeOver(Task task) throws IOException, InterruptedException {
+    throw new IOException("the node no longer has the task");
+  }
+
+  /// Waits while a migration slows or pauses the task. Returns something else after each such time.
+  default @Nullable Object awaitCalm(String taskId) throws InterruptedException {
+    return null;
+  }
+}

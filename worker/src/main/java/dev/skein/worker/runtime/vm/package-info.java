@@ -1,5 +1,0 @@
-/// Runs tasks as virtual machines, by driving QEMU through QMP.
-@NullMarked
-package dev.skein.worker.runtime.vm;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,58 @@
+package dev.skein.worker.vm;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.skein.host.file.UntrustedFile;
+import dev.skein.worker.runtime.container.VmImages;
+import dev.skein.worker.volume.DiscardedDisks;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+
+/// Sets the disks of machines without a kept disk aside when they end. Thread-safe; calls block.
+record EphemeralDisks(DiscardedDisks disks, VmImages images) {
+  /// Has the task as which cloud-init knows the guest, so that an adopted guest keeps its host keys
+  /// and does not run its first commands again.
+  private static final String INSTANCE = "instance";
+
+  /// Call this before the machine's directory is cleaned up and its image is released.
+  void setAside(RunningVm machine, VmDirectory directory) throws IOException {
+    disks.complete(machine.id());
+    var options = machine.spec().container();
+    if (options == null
+        || Files.exists(directory.arriving())
+        || !isWritten(machine, directory.layers())) {
+      return;
+    }
+    var base = images.base(machine.id(), options.spec().getImage());
+    var hardware = machine.status().getHardware();
+    Files.writeString(directory.layers().resolve(INSTANCE), machine.id());
+    try (var files = new DiskFiles(Map.of())) {
+      files.pin(
+          new DiskFiles.Place("", directory.layers()),
+          new DiskFiles.Pins(
+              base.image(), base.files(), hardware.getMachineType(), hardware.getCpuModel()));
+    }
+    disks.keep(
+        machine.id(),
+        machine.spec().metadata(),
+        machine.sharedView().startedAt(),
+        directory.layers());
+  }
+
+  /// A QEMU that has failed at its start must not hide the disk before it.
+  private static boolean isWritten(RunningVm machine, Path layers) {
+    return machine.disks().stream()
+        .filter(disk -> disk.layer() && disk.volume().isEmpty())
+        .anyMatch(
+            disk ->
+                layers.resolve(disk.file()).toFile().length()
+                    > DiskHeader.emptyLayer(disk.bytes()).length);
+  }
+
+  /// The instance of an adopted disk, or "".
+  static String instance(Path data) throws IOException {
+    return new String(UntrustedFile.read(data, INSTANCE, 64), UTF_8).replaceAll("[^\\w-]", "");
+  }
+}

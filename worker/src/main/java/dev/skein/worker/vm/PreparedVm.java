@@ -1,0 +1,209 @@
+package dev.skein.worker.vm;
+
+import dev.skein.host.process.Signal;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Firmware;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.VmSpec;
+import dev.skein.proto.v1.VmStatus;
+import dev.skein.proto.v1.VmSupport;
+import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.container.VmImages;
+import dev.skein.worker.runtime.process.ProcessRuntime;
+import dev.skein.worker.volume.DiskBase;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/// A machine that has its image and its directory, and can be launched once. For one thread.
+final class PreparedVm {
+  private static final String PCI_ADDRESS = "[0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}\\.[0-7]";
+
+  private final TaskSpec spec;
+  private final ContainerOptions options;
+  private final VmDirectory directory;
+  private final VmImages.Image image;
+  private final VmSupport node;
+  private final List<ImageDisks.Base> bases;
+  private final Map<MountSpec, DiskFiles.Place> places = new LinkedHashMap<>();
+
+  /// Where a mount's files are.
+  interface Volumes {
+    DiskFiles.Place place(MountSpec mount) throws IOException, RuntimeRejection;
+  }
+
+  /// @param layers the image's files, the highest first
+  PreparedVm(
+      TaskSpec spec,
+      VmDirectory directory,
+      VmImages.Image image,
+      List<Path> layers,
+      VmSupport node,
+      Volumes volumes)
+      throws IOException, RuntimeRejection {
+    this.spec = spec;
+    this.directory = directory;
+    this.image = image;
+    this.node = node;
+    options = Objects.requireNonNull(spec.container(), "a machine has an image");
+    bases = ImageDisks.find(image.name(), layers);
+    for (var mount : options.spec().getMountsList()) {
+      if (mount.getType() != MountType.MOUNT_TYPE_VOLUME
+          || mount.getVolumeOptions().getDriverConfig().getOptionsCount() > 0
+          || !(Vms.isKept(mount) || mount.getTarget().startsWith(Vms.DISK_TARGET))) {
+        throw new RuntimeRejection(
+            "the mount at %s is no disk: a virtual machine takes only volumes without driver options, at / or /dev/NAME"
+                .formatted(mount.getTarget()));
+      }
+      places.put(mount, volumes.place(mount));
+    }
+    if (volumes().size() < places.size()) {
+      throw new RuntimeRejection("a volume can be only one disk of a virtual machine");
+    }
+    // A task that can't run should be rejected before the one that it replaces is stopped.
+    hardware();
+  }
+
+  Set<String> volumes() {
+    return places.values().stream().map(DiskFiles.Place::volume).collect(Collectors.toSet());
+  }
+
+  private Optional<MountSpec> kept() {
+    return places.keySet().stream().filter(Vms::isKept).findFirst();
+  }
+
+  DiskFiles.Place root() {
+    return kept().map(places::get).orElseGet(() -> new DiskFiles.Place("", directory.layers()));
+  }
+
+  private VmSpec hardware() throws IOException, RuntimeRejection {
+    var pins = DiskFiles.pins(root());
+    if (pins != null && !pins.files().equals(image.snapshot())) {
+      throw new RuntimeRejection(
+          new DiskBase(pins.image(), pins.files()).conflict(root().volume(), image.name()));
+    }
+    return VmHardware.of(options.vm(), image.labels(), pins, node);
+  }
+
+  /// Starts QEMU with a paused guest. The files must stay open until its monitor answers.
+  ///
+  /// @param seed cloud-init's disk, or empty
+  RunningVm launch(ProcessRuntime processes, Provisions given, DiskFiles files, byte[] seed)
+      throws IOException, RuntimeRejection {
+    var hardware = hardware();
+    var command = new QemuCommand(spec.id(), hardware, node.getAccelerator());
+    open(files, hardware, seed);
+    if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {
+      command.firmware(Qemu.UEFI_CODE);
+    }
+    for (var drive : files.drives()) {
+      command.drive(drive);
+    }
+    if (files.isGrowing()) {
+      command.deferDevices();
+    }
+    command.network(given.network() == null ? List.of() : given.network().cards());
+    for (var address : hardware.getPciDevicesList()) {
+      command.pciDevice(address, vfioGroup(address));
+    }
+    if (Files.exists(directory.arriving())) {
+      command.incoming();
+    }
+    var status = VmStatus.newBuilder().setAccelerator(node.getAccelerator());
+    status.setHardware(
+        hardware.toBuilder().clearSshKeys().clearUserData().clearPciDevices().clearArguments());
+    var note =
+        new VmDirectory.Note(
+            directory.claimUser(),
+            Base64.getEncoder().encodeToString(status.build().toByteArray()),
+            files.drives().stream().map(DiskFiles.Drive::disk).toList());
+    directory.write(note);
+    var words = new ArrayList<>(List.of("unshare", "--mount", "--propagation=slave", "bash"));
+    words.addAll(
+        List.of(
+            directory.script().toString(),
+            directory.path().toString(),
+            Integer.toString(note.uid())));
+    words.addAll(command.words(Qemu.program()));
+    // The task's variables are the guest's: the script runs as root, and must not get them.
+    var qemu =
+        new TaskSpec(
+            spec.id(),
+            words,
+            Map.of(),
+            null,
+            null,
+            Signal.TERM,
+            spec.stopGrace(),
+            spec.limits(),
+            spec.metadata(),
+            options);
+    var process =
+        processes
+            .fetch(spec.id(), List.of(), _ -> {})
+            .prepare(qemu)
+            .start(new Provisions(Map.of(), given.metadata(), given.network(), List.of()));
+    return new RunningVm(directory, note, process, processes);
+  }
+
+  private void open(DiskFiles files, VmSpec hardware, byte[] seed)
+      throws IOException, RuntimeRejection {
+    var root = root();
+    var pins =
+        new DiskFiles.Pins(
+            image.name(), image.snapshot(), hardware.getMachineType(), hardware.getCpuModel());
+    if (kept().isPresent() && !pins.equals(DiskFiles.pins(root))) {
+      files.pin(root, pins);
+    }
+    long bootBytes = kept().map(mount -> mount.getVolumeOptions().getDiskBytes()).orElse(0L);
+    for (var index = 0; index < bases.size(); index++) {
+      files.layer(root, index, bases.get(index), index == 0 ? bootBytes : 0);
+    }
+    var index = 0;
+    for (var place : places.entrySet()) {
+      var mount = place.getKey();
+      if (!Vms.isKept(mount)) {
+        var serial = mount.getTarget().substring(Vms.DISK_TARGET.length());
+        var bytes = mount.getVolumeOptions().getDiskBytes();
+        files.data(place.getValue(), index++, serial, bytes, mount.getReadOnly());
+      }
+    }
+    if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {
+      files.variables(root, Qemu.UEFI_VARIABLES);
+    }
+    if (seed.length > 0) {
+      files.seed(seed);
+    }
+  }
+
+  private static Path vfioGroup(String address) throws IOException, RuntimeRejection {
+    var name = address.toLowerCase(Locale.ROOT);
+    if (!name.matches(PCI_ADDRESS) || !Files.exists(Path.of("/sys/bus/pci/devices", name))) {
+      throw new RuntimeRejection("this node has no PCI device " + address);
+    }
+    var link = Path.of("/sys/bus/pci/devices", name, "iommu_group");
+    if (Files.isSymbolicLink(link)) {
+      var group = Path.of("/dev/vfio").resolve(Files.readSymbolicLink(link).getFileName());
+      if (Files.exists(group)) {
+        return group;
+      }
+    }
+    throw new RuntimeRejection(
+        "the PCI device %s can't be passed: enable the IOMMU, and bind the device to the driver vfio-pci"
+            .formatted(address));
+  }
+}

@@ -1,0 +1,239 @@
+package dev.skein.worker.vm;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import com.google.protobuf.ByteString;
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.Programs;
+import dev.skein.host.process.Subprocess;
+import dev.skein.model.AtomicFile;
+import dev.skein.proto.v1.Accelerator;
+import dev.skein.proto.v1.VmSupport;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The node's QEMU, and what it can do here. It is examined once for each boot and version of the
+/// program, in the background, and all daemons of the machine share the result. Thread-safe.
+final class Qemu {
+  private static final Logger LOG = LoggerFactory.getLogger(Qemu.class);
+  private static final String PROGRAM = "qemu-system-x86_64";
+  private static final int MACHINE_TYPES_MAX = 128;
+  private static final int CPU_MODELS_MAX = 256;
+
+  static final Path UEFI_CODE = Path.of("/usr/share/OVMF/OVMF_CODE_4M.fd");
+  static final Path UEFI_VARIABLES = Path.of("/usr/share/OVMF/OVMF_VARS_4M.fd");
+
+  /// Firmware that tells hardware virtualization from a KVM that interprets the guest's kernel, as
+  /// some nested hypervisors do: that runs a few instructions well, but boots no system in useful
+  /// time. It counts the guest's cycles, so the node's load does not matter.
+  ///
+  /// ```text
+  ///    mov bx, 32
+  /// 1: rdtsc; mov esi, eax; mov cx, 1000
+  /// 2: loop 2b
+  ///    rdtsc; sub eax, esi; cmp eax, 50000; jb 3f
+  ///    dec bx; jnz 1b
+  ///    mov al, 0x20; out 0xf4, al
+  /// 3: mov al, 0x21; out 0xf4, al
+  /// ```
+  private static final String TRIAL =
+      "bb20000f316689c6b9e803e2fe0f316629f0663d50c3000072074b75e6b020e6f4b021e6f4";
+
+  /// `isa-debug-exit` makes the exit code 2n + 1 of the byte n.
+  private static final int FAST = 0x21 * 2 + 1;
+
+  private static final Duration TRIAL_LIMIT = Duration.ofSeconds(20);
+
+  private final Path cache;
+  private volatile Runnable changed = () -> {};
+  private String examined = "";
+  private CompletableFuture<VmSupport> support = new CompletableFuture<>();
+
+  /// @param cache a directory that only root can write; made when needed
+  Qemu(Path cache) {
+    this.cache = cache;
+  }
+
+  /// Sets who is told when an examination in the background has ended.
+  void onChange(Runnable listener) {
+    changed = listener;
+  }
+
+  /// Throws with what to install.
+  static Path program() throws IOException {
+    if (!System.getProperty("os.arch", "").equals("amd64")) {
+      throw new IOException("virtual machines need a node with an x86-64 processor");
+    }
+    return Programs.find(PROGRAM, "/usr/local/bin:/usr/bin")
+        .orElseThrow(() -> new IOException("QEMU is missing: install the package qemu-system-x86"));
+  }
+
+  /// What QEMU offers. Throws with the reason if it can't run machines.
+  ///
+  /// @param wait whether to wait for an examination that is under way
+  /// @param emulation whether machines may run without KVM
+  VmSupport support(boolean wait, boolean emulation) throws IOException {
+    var examination = examination();
+    if (!wait && !examination.isDone()) {
+      throw new IOException("QEMU is being examined");
+    }
+    try {
+      var found = examination.join();
+      if (found.getAccelerator() != Accelerator.ACCELERATOR_KVM && !emulation) {
+        throw new IOException(
+            "KVM does not work on this node: enable hardware virtualization, or start the daemon"
+                + " with --allow-emulation");
+      }
+      return found.toBuilder()
+          .setUefi(Files.exists(UEFI_CODE) && Files.exists(UEFI_VARIABLES))
+          .build();
+    } catch (CompletionException e) {
+      throw new IOException("QEMU does not work: " + e.getMessage(), e);
+    }
+  }
+
+  private synchronized CompletableFuture<VmSupport> examination() throws IOException {
+    var program = program();
+    var identity =
+        "%s %s %s %s\n"
+            .formatted(
+                ProcFs.bootId(),
+                program,
+                Files.getAttribute(program, "unix:ctime"),
+                Files.exists(Path.of("/dev/kvm")));
+    if (!identity.equals(examined)) {
+      examined = identity;
+      var result = new CompletableFuture<VmSupport>();
+      support = result;
+      var key = ByteString.copyFromUtf8(identity);
+      try {
+        var known = ByteString.copyFrom(CheckedFile.read(cache.resolve("qemu")));
+        if (known.startsWith(key)) {
+          result.complete(VmSupport.parseFrom(known.substring(key.size())));
+        }
+      } catch (IOException e) {
+        LOG.debug("nothing is known of QEMU yet", e);
+      }
+      if (!result.isDone()) {
+        Thread.ofVirtual().name("qemu-probe").start(() -> examine(program, key, result));
+      }
+    }
+    return support;
+  }
+
+  private void examine(Path program, ByteString key, CompletableFuture<VmSupport> result) {
+    try {
+      Files.createDirectories(cache);
+      var own = Files.createTempDirectory(cache, "probe-");
+      try {
+        var kvm = Files.exists(Path.of("/dev/kvm")) && runsFast(program, "kvm", own);
+        var found = ask(program, kvm);
+        CheckedFile.write(
+            own.resolve("qemu"), key.concat(found.toByteString()).toByteArray(), false);
+        AtomicFile.rename(own.resolve("qemu"), cache.resolve("qemu"));
+        result.complete(found);
+      } finally {
+        FileTree.delete(own);
+      }
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      LOG.warn("QEMU can't be examined: {}", e.getMessage());
+      result.completeExceptionally(e);
+    }
+    changed.run();
+  }
+
+  /// Whether the accelerator runs a guest's code at about the processor's own speed.
+  static boolean runsFast(Path program, String accelerator, Path scratch)
+      throws IOException, InterruptedException {
+    var firmware = ByteBuffer.allocate(1 << 16);
+    // The processor begins at 0xfff0, which jumps to 0xff00.
+    firmware.put(0xff00, HexFormat.of().parseHex(TRIAL));
+    firmware.put(0xfff0, HexFormat.of().parseHex("e90dff"));
+    var command = bare(program, accelerator, "pc");
+    command.addAll(List.of("-m", "16", "-no-reboot", "-device", "isa-debug-exit,iobase=0xf4"));
+    command.addAll(
+        List.of("-bios", Files.write(scratch.resolve("bios"), firmware.array()).toString()));
+    var result =
+        Subprocess.of(new ProcessBuilder(command).start()).outputLimit(0).await(TRIAL_LIMIT);
+    if (result.timedOut()) {
+      LOG.warn("a guest on {} did not end within {} s", accelerator, TRIAL_LIMIT.toSeconds());
+    }
+    return result.exitCode() == FAST;
+  }
+
+  private static List<String> bare(Path program, String accelerator, String machine) {
+    var command = new ArrayList<>(List.of(program.toString(), "-nodefaults", "-no-user-config"));
+    command.addAll(List.of("-display", "none", "-accel", accelerator, "-machine", machine));
+    return command;
+  }
+
+  private static VmSupport ask(Path program, boolean kvm) throws IOException {
+    var command = bare(program, kvm ? "kvm" : "tcg", "none");
+    command.addAll(List.of("-qmp", "stdio"));
+    var questions =
+        Stream.of(
+                "qmp_capabilities",
+                "query-version",
+                "query-machines",
+                "query-cpu-definitions",
+                "quit")
+            .map("{\"execute\":\"%1$s\",\"id\":\"%1$s\"}\n"::formatted)
+            .collect(Collectors.joining());
+    var answers = new JsonObject();
+    for (var line : Programs.run(PROGRAM, command, questions).lines().toList()) {
+      if (JsonParser.parseString(line) instanceof JsonObject answer && answer.has("id")) {
+        answers.add(answer.get("id").getAsString(), answer.get("return"));
+      }
+    }
+    var version = answers.getAsJsonObject("query-version").getAsJsonObject("qemu");
+    var types =
+        names(answers.getAsJsonArray("query-machines"), _ -> true)
+            .filter(name -> name.matches("pc-(q35|i440fx)-[0-9]{1,3}\\.[0-9]{1,3}"))
+            .sorted(Comparator.comparingInt(Qemu::version).reversed());
+    var models =
+        names(
+            answers.getAsJsonArray("query-cpu-definitions"),
+            model ->
+                model.get("migration-safe").getAsBoolean()
+                    && !model.get("static").getAsBoolean()
+                    && model.getAsJsonArray("unavailable-features").isEmpty());
+    return VmSupport.newBuilder()
+        .setAccelerator(kvm ? Accelerator.ACCELERATOR_KVM : Accelerator.ACCELERATOR_EMULATION)
+        .setQemuVersion(
+            version.get("major") + "." + version.get("minor") + "." + version.get("micro"))
+        .addAllMachineTypes(types.limit(MACHINE_TYPES_MAX).toList())
+        .addAllCpuModels(models.limit(CPU_MODELS_MAX).toList())
+        .build();
+  }
+
+  private static Stream<String> names(JsonArray entries, Predicate<JsonObject> wanted) {
+    return entries.asList().stream()
+        .map(JsonElement::getAsJsonObject)
+        .filter(wanted)
+        .map(entry -> entry.get("name").getAsString())
+        .sorted();
+  }
+
+  private static int version(String type) {
+    var parts = type.substring(type.lastIndexOf('-') + 1).split("\\.", -1);
+    return Integer.parseInt(parts[0]) * 1000 + Integer.parseInt(parts[1]);
+  }
+}

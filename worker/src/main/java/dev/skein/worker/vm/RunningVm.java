@@ -1,0 +1,404 @@
+package dev.skein.worker.vm;
+
+import com.google.gson.JsonElement;
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.process.Signal;
+import dev.skein.proto.v1.VmStatus;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.log.LogStream;
+import dev.skein.worker.runtime.process.ProcessRuntime;
+import dev.skein.worker.vm.guest.FileSystemFreeze;
+import dev.skein.worker.vm.guest.GuestAccess;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// A started virtual machine, until its task is removed. Thread-safe; calls block.
+public final class RunningVm {
+  private static final Logger LOG = LoggerFactory.getLogger(RunningVm.class);
+
+  /// The sockets of the first serial port, of VNC, and of the guest agent.
+  public static final String SERIAL = "serial";
+
+  public static final String SCREEN = "screen";
+  public static final String AGENT = "agent";
+  static final String MONITOR = "monitor";
+
+  /// [#exchange] as QEMU sees it.
+  public static final Path EXCHANGE = Path.of("/run/exchange");
+
+  private static final Duration START_LIMIT = Duration.ofMinutes(2);
+  private static final Duration CONNECT_AGAIN = Duration.ofMillis(5);
+  private static final Duration RETRY = Duration.ofSeconds(5);
+
+  /// A guest that is still booting misses the button, and Windows may take the first press to wake.
+  private static final Duration PRESS_AGAIN = Duration.ofMillis(500);
+
+  /// The time for QEMU to flush the disks when it is told to quit.
+  static final Duration QUIT_LIMIT = Duration.ofSeconds(5);
+
+  static final String PRECONFIG = "--preconfig";
+
+  private final VmDirectory directory;
+  private final VmDirectory.Note note;
+  private final VmStatus status;
+  private final RunningTask process;
+  private final ProcessRuntime processes;
+  private final CompletableFuture<Exit> exit = new CompletableFuture<>();
+  private final Object connecting = new Object();
+  private volatile @Nullable Qmp qmp;
+  private volatile @Nullable GuestAccess guest;
+  private final AtomicReference<FileSystemFreeze> fileSystems = new AtomicReference<>();
+  private volatile boolean closed;
+  private volatile boolean diskFull;
+
+  /// Why the daemon has ended QEMU, or "".
+  private volatile String verdict = "";
+
+  RunningVm(
+      VmDirectory directory, VmDirectory.Note note, RunningTask process, ProcessRuntime processes)
+      throws IOException {
+    this.directory = directory;
+    this.note = note;
+    this.process = process;
+    this.processes = processes;
+    status = VmStatus.parseFrom(Base64.getDecoder().decode(note.status()));
+  }
+
+  /// Takes over a machine. One whose note is damaged is ended, and its exit says why.
+  static RunningVm adopt(VmDirectory directory, RunningTask process, ProcessRuntime processes)
+      throws IOException {
+    try {
+      return new RunningVm(directory, directory.read(), process, processes);
+    } catch (IOException e) {
+      var unknown = new VmDirectory.Note(0, "", List.of());
+      var machine = new RunningVm(directory, unknown, process, processes);
+      machine.quit("the machine can't be taken over: " + e.getMessage());
+      return machine;
+    }
+  }
+
+  public String id() {
+    return process.id();
+  }
+
+  /// The task as it is supervised: the command and environment are QEMU's.
+  public TaskSpec spec() {
+    return process.spec();
+  }
+
+  public VmStatus status() {
+    return status;
+  }
+
+  public List<VmDisk> disks() {
+    return note.disks();
+  }
+
+  /// The user that QEMU runs as.
+  public int uid() {
+    return note.uid();
+  }
+
+  /// The address of [#SERIAL], [#SCREEN] or [#AGENT].
+  public Path socket(String name) {
+    return VmDirectory.sockets(note.uid()).resolve(name);
+  }
+
+  /// A directory in which QEMU may make and use sockets. Its entries are untrusted.
+  public Path exchange() {
+    return socket("exchange");
+  }
+
+  /// The content of cloud-init's disk, which has the secrets; empty if there is none.
+  public byte[] seed() throws IOException {
+    var seed = disks().stream().filter(disk -> disk.node().equals(VmDisk.SEED)).findAny();
+    if (seed.isEmpty()) {
+      return new byte[0];
+    }
+    // A QEMU that its guest has taken over can put a pipe or an endless file in its place.
+    var file = Path.of("/proc/" + process.pid(), "fd", "4");
+    var bytes = Math.toIntExact(seed.get().bytes());
+    if (!Files.isRegularFile(file) || Files.size(file) != bytes) {
+      throw new IOException("QEMU no longer has cloud-init's disk");
+    }
+    try (var content = Files.newInputStream(file)) {
+      return content.readNBytes(bytes);
+    }
+  }
+
+  public boolean runs() {
+    return !process.exit().isDone();
+  }
+
+  /// The task, whose exit says what ended the guest.
+  public RunningTask view() {
+    return new RunningTask(spec(), process.pid(), process.startedAt(), exit.copy(), status);
+  }
+
+  /// As [#view], for frequent callers, which must not complete the exit.
+  public RunningTask sharedView() {
+    return process;
+  }
+
+  /// The connection to QEMU, which all callers share. Do not close it.
+  public Qmp qmp() throws IOException {
+    synchronized (connecting) {
+      var present = qmp;
+      if (closed || !runs()) {
+        throw new NoSuchFileException("task " + id() + " does not run");
+      }
+      if (present == null || !present.isOpen()) {
+        present = Qmp.connect(socket(MONITOR));
+        qmp = present;
+        if (closed) {
+          present.close();
+        }
+        present.listen(
+            event -> {
+              if (event.get("event").getAsString().equals("STOP")) {
+                attendLater();
+              }
+            });
+      }
+      return present;
+    }
+  }
+
+  /// Its commands and consoles. Throws [NoSuchFileException] if it does not run.
+  GuestAccess guest(InstantSource clock) throws IOException {
+    synchronized (connecting) {
+      if (closed || !runs()) {
+        throw new NoSuchFileException("task " + id() + " does not run");
+      }
+      var present = guest;
+      if (present == null) {
+        var log = processes.directory(id()).log().resolve(LogStream.STDOUT.fileName());
+        var ports = new GuestAccess.Ports(socket(AGENT), socket(SERIAL), socket(SCREEN), log);
+        var env = Objects.requireNonNull(spec().container()).spec().getEnvList();
+        present =
+            new GuestAccess(
+                ports, this::hasAgent, UserCommand.environment(false, env), clock.millis());
+        guest = present;
+      }
+      return present;
+    }
+  }
+
+  FileSystemFreeze fileSystems(InstantSource clock) {
+    // The monitor's lock may be held while QEMU is frozen.
+    return fileSystems.updateAndGet(
+        present ->
+            present != null
+                ? present
+                : new FileSystemFreeze(
+                    directory.frozen(),
+                    socket(AGENT),
+                    () -> guest(clock),
+                    () -> !closed && runs()));
+  }
+
+  private boolean hasAgent() throws IOException {
+    return qmp().execute("query-chardev").getAsJsonArray().asList().stream()
+        .map(JsonElement::getAsJsonObject)
+        .filter(device -> device.get("label").getAsString().equals(AGENT))
+        .anyMatch(device -> device.get("frontend-open").getAsBoolean());
+  }
+
+  /// Waits until QEMU has built the machine. Throws with QEMU's reason if it ends instead.
+  void awaitMonitor() throws IOException {
+    for (var left = START_LIMIT.dividedBy(CONNECT_AGAIN); ; left--) {
+      try {
+        qmp();
+        directory.sealSockets();
+        return;
+      } catch (IOException e) {
+        if (!runs()) {
+          throw new IOException(explain(process.exit().join()).message(), e);
+        } else if (left == 0
+            || closed
+            || e.getCause() instanceof TimeoutException
+            || e instanceof InterruptedIOException) {
+          throw e;
+        }
+        LockSupport.parkNanos(CONNECT_AGAIN.toNanos());
+      }
+    }
+  }
+
+  /// From now on nothing continues the guest once it is paused, in this daemon or a later one.
+  public synchronized void hold() throws IOException {
+    CheckedFile.write(directory.hold(), new byte[0], true);
+  }
+
+  /// Ends a [#hold], without continuing the guest.
+  public synchronized void release() throws IOException {
+    Files.deleteIfExists(directory.hold());
+  }
+
+  public boolean isHeld() {
+    return !Files.notExists(directory.hold());
+  }
+
+  /// Continues the guest; false if it is held.
+  public synchronized boolean resume() throws IOException {
+    if (isHeld()) {
+      return false;
+    }
+    qmp().execute("cont");
+    return true;
+  }
+
+  /// QEMU's name for the state, such as `running` or `paused`.
+  public String state() throws IOException {
+    return qmp().execute("query-status").getAsJsonObject().get("status").getAsString();
+  }
+
+  /// Looks after a guest that QEMU has paused, or that the last daemon did not get to start.
+  void attendLater() {
+    Thread.ofVirtual().name("machine-state").start(this::attend);
+  }
+
+  private void attend() {
+    try {
+      awaitMonitor();
+      var state = state();
+      diskFull = state.equals("io-error");
+      switch (state) {
+        case "prelaunch" -> begin();
+        case "io-error" -> {
+          LockSupport.parkNanos(RETRY.toNanos());
+          resume();
+          diskFull = state().equals("io-error");
+        }
+        case "internal-error" -> quit("the hypervisor could not run the guest's code");
+        default -> {}
+      }
+    } catch (IOException e) {
+      LOG.debug("machine {} does not answer", id(), e);
+    }
+  }
+
+  /// Lets the layers grow to their disks' sizes, and starts the guest.
+  void begin() throws IOException {
+    if (!isHeld()) {
+      if (spec().command().contains(PRECONFIG)) {
+        grow();
+      }
+      resume();
+    }
+  }
+
+  private void grow() throws IOException {
+    for (var disk : disks()) {
+      if (disk.layer()) {
+        qmp().execute("block_resize", Map.of("node-name", disk.node(), "size", disk.bytes()));
+      }
+    }
+    try {
+      qmp().execute("x-exit-preconfig");
+    } catch (IOException e) {
+      // The last daemon has made the devices, or QEMU ends and says why.
+      LOG.debug("machine {} did not make its devices", id(), e);
+      awaitMonitor();
+    }
+  }
+
+  boolean waitsForDiskSpace() {
+    return diskFull && runs();
+  }
+
+  /// Presses the power button until the grace period is over, then ends QEMU.
+  CompletableFuture<Exit> stop(Duration grace) {
+    // The signal does nothing. This stop thaws a frozen QEMU, and kills one that does not quit.
+    var killed = processes.stop(id(), Signal.CONT, grace.plus(QUIT_LIMIT));
+    var over = process.exit().thenApply(_ -> false);
+    var _ =
+        over.completeOnTimeout(true, grace.toNanos(), TimeUnit.NANOSECONDS)
+            .thenAccept(
+                late -> {
+                  if (late) {
+                    quit("the guest did not power off within its grace period");
+                  }
+                });
+    Thread.ofVirtual().name("machine-stop").start(() -> press(over));
+    return killed.thenCompose(_ -> exit);
+  }
+
+  private void press(Future<?> over) {
+    while (!over.isDone() && !closed) {
+      try {
+        if (!state().equals("running") && !resume()) {
+          quit("the guest was stopped while it migrated");
+          return;
+        }
+        qmp().execute("system_powerdown");
+      } catch (IOException e) {
+        LOG.debug("the power button of machine {} can't be pressed", id(), e);
+      }
+      LockSupport.parkNanos(PRESS_AGAIN.toNanos());
+    }
+  }
+
+  /// The signal does the same as QMP's `quit`, and needs no monitor that answers.
+  private void quit(String reason) {
+    verdict = reason;
+    var _ = processes.stop(id(), Signal.TERM, QUIT_LIMIT);
+  }
+
+  /// Reports the end of QEMU as the task's, after the clean-up.
+  void onEnd(Runnable cleanUp) {
+    Consumer<Exit> ended =
+        end -> {
+          close();
+          var explained = explain(end);
+          try {
+            cleanUp.run();
+          } finally {
+            exit.complete(explained);
+          }
+        };
+    var _ = process.exit().thenAcceptAsync(ended, Thread.ofVirtual().name("machine-exit")::start);
+  }
+
+  private Exit explain(Exit end) {
+    var said = "";
+    try {
+      said = VmExit.lastWords(processes.directory(id()));
+    } catch (IOException e) {
+      LOG.debug("the log of machine {} can't be read", id(), e);
+    }
+    return VmExit.of(end, said, verdict);
+  }
+
+  void close() {
+    closed = true;
+    Optional.ofNullable(guest).ifPresent(GuestAccess::close);
+    var present = qmp;
+    if (present != null) {
+      present.close();
+    }
+  }
+}

@@ -1,0 +1,53 @@
+package dev.skein.worker.vm;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.skein.model.UserText;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.log.LogStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+
+/// Tells from QEMU's exit and its standard error what has ended a guest. That needs no event, so it
+/// also works for a machine that ended while no daemon ran.
+final class VmExit {
+  private static final int TAIL_BYTES = 1024;
+
+  private VmExit() {}
+
+  /// The last line of the task's standard error that is no warning, or "".
+  static String lastWords(TaskDirectory task) throws IOException {
+    try (var channel = FileChannel.open(task.log().resolve(LogStream.STDERR.fileName()))) {
+      var tail = ByteBuffer.allocate(TAIL_BYTES);
+      channel.read(tail, Math.max(0, channel.size() - TAIL_BYTES));
+      return UTF_8
+          .decode(tail.flip())
+          .toString()
+          .lines()
+          .filter(line -> !line.isBlank() && !line.contains("warning: "))
+          .reduce("", (_, last) -> UserText.oneLine(last));
+    }
+  }
+
+  /// @param verdict why the daemon has ended QEMU, or ""
+  static Exit of(Exit qemu, String lastWords, String verdict) {
+    if (qemu.lost() || qemu.oomKilled()) {
+      return qemu;
+    }
+    // QEMU exits with 0 after a signal, as it does after a power-off.
+    var signalled = lastWords.contains("terminating on signal");
+    if (signalled || (qemu.signal() != null && !verdict.isEmpty())) {
+      return Exit.of(Exit.LOST_CODE, false, qemu.at())
+          .withMessage("task: " + (verdict.isEmpty() ? "QEMU was ended by a signal" : verdict));
+    }
+    if (qemu.success()) {
+      return qemu;
+    }
+    if (lastWords.isEmpty()) {
+      return qemu.code() == 1 ? qemu.withMessage("task: the guest has panicked") : qemu;
+    }
+    return qemu.withMessage(qemu.message() + ": " + lastWords);
+  }
+}

@@ -1,0 +1,466 @@
+package dev.skein.worker.vm;
+
+import dev.skein.host.cgroup.Feature;
+import dev.skein.host.cgroup.Freezer;
+import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.file.KeyedLock;
+import dev.skein.host.process.Signal;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.Console;
+import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.VmSupport;
+import dev.skein.worker.runtime.Execution;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.RuntimeDescription;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.runtime.container.VmImages;
+import dev.skein.worker.runtime.log.LogOptions;
+import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.process.ProcessRuntime;
+import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
+import dev.skein.worker.vm.guest.CloudInitDisk;
+import dev.skein.worker.volume.DiscardedDisks;
+import dev.skein.worker.volume.VolumeStore;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Runs tasks as virtual machines. Each is a QEMU that a process runtime of its own supervises, so
+/// it outlives the daemon like any process. That runtime is opened with the first machine.
+public final class VmRuntime implements TaskRuntime {
+  private static final Logger LOG = LoggerFactory.getLogger(VmRuntime.class);
+
+  private final Path directory;
+  private final String daemonId;
+  private final VmImages images;
+  private final VolumeStore store;
+  private final DiskVolumes volumes;
+  private final InstantSource clock;
+  private final Qemu qemu = new Qemu(VmDirectory.SHARED);
+  private final Map<String, RunningVm> machines = new ConcurrentHashMap<>();
+  private final KeyedLock cleaning = new KeyedLock();
+  private volatile @Nullable ProcessRuntime supervisor;
+  private volatile boolean emulation;
+
+  /// A machine that migrates to this node.
+  ///
+  /// @param volumes has `NAME/_data` for each of its volumes, in which missing disks are made
+  /// @param bytes the sizes of the disks, by [VmDisk#node]
+  /// @param seed see [RunningVm#seed]
+  @SuppressWarnings("ArrayRecordComponent")
+  public record Arrival(Path volumes, Map<String, Long> bytes, byte[] seed) {}
+
+  /// Starts nothing; call [#adopt] next.
+  ///
+  /// @param directory the runtime's own, absolute; made with the first machine
+  /// @param containers has the node's images and volumes
+  public VmRuntime(
+      Path directory, String daemonId, ContainerRuntime containers, InstantSource clock) {
+    this.directory = directory;
+    this.daemonId = daemonId;
+    this.clock = clock;
+    store = containers.volumes();
+    volumes = new DiskVolumes(store);
+    images = new VmImages(containers, id -> !Files.notExists(directory(id).path()));
+  }
+
+  /// Sets whether machines may run without KVM.
+  public void allowEmulation(boolean allowed) {
+    emulation = allowed;
+  }
+
+  /// Sets who is told when [#describe] has changed, on any thread.
+  public void onChange(Runnable listener) {
+    qemu.onChange(listener);
+  }
+
+  private VmDirectory directory(String taskId) {
+    return new VmDirectory(directory.resolve("machines").resolve(taskId));
+  }
+
+  private synchronized ProcessRuntime processes() throws IOException {
+    var present = supervisor;
+    if (present == null) {
+      Files.createDirectories(directory.resolve("machines"));
+      var config = ProcessRuntimeConfig.of(directory, daemonId + ".machines", List.of());
+      present = ProcessRuntime.open(config, clock);
+      supervisor = present;
+    }
+    return present;
+  }
+
+  @Override
+  public RuntimeKind kind() {
+    return RuntimeKind.VM;
+  }
+
+  /// What this node offers. Throws with the reason if it can't run machines.
+  private VmSupport support(boolean wait) throws IOException {
+    // First, so that nothing else is asked on a node without QEMU.
+    Qemu.program();
+    images.requireStore();
+    return qemu.support(wait, emulation);
+  }
+
+  @Override
+  public RuntimeDescription describe() {
+    try {
+      var support = support(false);
+      var features =
+          support.getUefi()
+              ? List.<Feature>of()
+              : List.of(new Feature("UEFI", false, "install the package ovmf"));
+      return new RuntimeDescription("", features, support);
+    } catch (IOException e) {
+      return new RuntimeDescription(String.valueOf(e.getMessage()), List.of());
+    }
+  }
+
+  @Override
+  public FetchedMachine fetch(String taskId, List<String> names, Consumer<String> progress)
+      throws IOException {
+    var node = support(true);
+    return new FetchedMachine(images.fetch(taskId, names.getFirst(), progress), node);
+  }
+
+  /// A machine whose image is here.
+  public final class FetchedMachine implements Fetched {
+    private final VmImages.Image image;
+    private final VmSupport node;
+
+    private FetchedMachine(VmImages.Image image, VmSupport node) {
+      this.image = image;
+      this.node = node;
+    }
+
+    @Override
+    public Prepared prepare(TaskSpec spec) throws RuntimeRejection, IOException {
+      var prepared = prepare(spec, mount -> volumes.acquire(spec.id(), mount));
+      return given -> {
+        try (var _ = store.start(spec.id())) {
+          var root = prepared.root();
+          if (!root.volume().isEmpty() && store.disks().isEmpty(root.volume())) {
+            retirePredecessors(spec);
+            store.disks().adopt(spec.metadata(), root.volume(), image.snapshot());
+          }
+          var seed = CloudInitDisk.of(spec, given).image(EphemeralDisks.instance(root.directory()));
+          var machine = launch(spec.id(), prepared, given, Map.of(), seed);
+          store.disksChanged();
+          return machine.view();
+        }
+      };
+    }
+
+    /// Starts a QEMU that waits for a migration, and is held. It is no task until [#admit].
+    ///
+    /// @param spec with the hardware that the machine has
+    public RunningVm receive(TaskSpec spec, Provisions given, Arrival arrival)
+        throws RuntimeRejection, IOException {
+      var id = spec.id();
+      var prepared = prepare(spec, mount -> DiskVolumes.staged(arrival.volumes, id, mount));
+      Files.createFile(directory(id).hold());
+      Files.createFile(directory(id).arriving());
+      try {
+        return launch(id, prepared, given, arrival.bytes, arrival.seed);
+      } catch (IOException | RuntimeException | RuntimeRejection e) {
+        remove(id);
+        throw e;
+      }
+    }
+
+    private PreparedVm prepare(TaskSpec spec, PreparedVm.Volumes places)
+        throws RuntimeRejection, IOException {
+      var id = spec.id();
+      if (machines.containsKey(id)) {
+        throw new RuntimeRejection("task " + id + " exists on this node already");
+      }
+      processes();
+      // An earlier daemon may have prepared it.
+      remove(id);
+      try {
+        directory(id).create();
+        return new PreparedVm(spec, directory(id), image, images.hold(id, image), node, places);
+      } catch (IOException | RuntimeException | RuntimeRejection e) {
+        remove(id);
+        throw e;
+      }
+    }
+  }
+
+  private RunningVm launch(
+      String id, PreparedVm prepared, Provisions given, Map<String, Long> sizes, byte[] seed)
+      throws RuntimeRejection, IOException {
+    var files = new DiskFiles(sizes);
+    try {
+      volumes.open(id, prepared.volumes());
+      var machine = prepared.launch(processes(), given, files, seed);
+      machines.put(id, machine);
+      watch(machine);
+      machine.awaitMonitor();
+      machine.begin();
+      return machine;
+    } catch (IOException | RuntimeException | RuntimeRejection e) {
+      // The log stays, with QEMU's reason.
+      if (processes().has(id)) {
+        processes().stop(id, Signal.KILL, Duration.ZERO).join();
+      }
+      retire(id);
+      throw e;
+    } finally {
+      // Last, because the script opens the files by the numbers of their descriptors.
+      files.close();
+    }
+  }
+
+  /// A machine that has ended on a full disk still has its layers.
+  private void retirePredecessors(TaskSpec spec) throws IOException, RuntimeRejection {
+    for (var machine : machines.values()) {
+      if (DiscardedDisks.isSameReplica(spec.metadata(), machine.spec().metadata())) {
+        if (machine.runs()) {
+          throw new RuntimeRejection(
+              "task %s still runs on the disk that is to be kept".formatted(machine.id()));
+        }
+        retire(machine.id());
+      }
+    }
+  }
+
+  private void watch(RunningVm machine) {
+    machine.onEnd(
+        () -> {
+          try {
+            retire(machine.id());
+          } catch (IOException e) {
+            LOG.warn(
+                "machine {} is cleaned up when it is removed: {}", machine.id(), e.getMessage());
+          }
+        });
+  }
+
+  /// Gives up what only a running machine needs. Its volumes stay held until it is removed.
+  private void retire(String id) throws IOException {
+    volumes.close(id);
+    cleaning.exclusively(
+        id,
+        () -> {
+          if (Files.exists(directory(id).path())) {
+            var machine = machines.get(id);
+            if (machine != null) {
+              new EphemeralDisks(store.disks(), images).setAside(machine, directory(id));
+            }
+            directory(id).retire();
+            images.release(id);
+          }
+          return id;
+        });
+  }
+
+  /// A started machine, which may be arriving. Throws [NoSuchFileException] for an unknown task.
+  public RunningVm machine(String taskId) throws NoSuchFileException {
+    var machine = machines.get(taskId);
+    if (machine == null) {
+      throw new NoSuchFileException("task " + taskId + " is not on this node");
+    }
+    return machine;
+  }
+
+  /// Whether the task's QEMU runs.
+  public boolean runs(String taskId) {
+    var machine = machines.get(taskId);
+    return machine != null && machine.runs();
+  }
+
+  /// The machines that were received, and neither admitted nor removed.
+  public List<RunningVm> arriving() {
+    return machines.values().stream().filter(machine -> !has(machine.id())).toList();
+  }
+
+  /// Makes a task of a received machine, whose volumes are in their places now. It stays held.
+  /// Can be repeated.
+  public RunningTask admit(String taskId) throws IOException, RuntimeRejection {
+    var machine = machine(taskId);
+    var options = machine.spec().container();
+    for (var mount : options == null ? List.<MountSpec>of() : options.spec().getMountsList()) {
+      volumes.acquire(taskId, mount);
+    }
+    Files.deleteIfExists(directory(taskId).arriving());
+    return machine.view();
+  }
+
+  @Override
+  public Map<String, RunningTask> adopt() throws IOException {
+    var found = new HashMap<String, RunningTask>();
+    if (!Files.exists(directory)) {
+      return found;
+    }
+    for (var process : processes().adopt().values()) {
+      var id = process.id();
+      var machine = RunningVm.adopt(directory(id), process, processes());
+      machines.put(id, machine);
+      if (machine.runs()) {
+        volumes.adopt(machine);
+        machine.attendLater();
+        machine.fileSystems(clock).thawLater();
+      }
+      watch(machine);
+      if (has(id)) {
+        found.put(id, machine.view());
+      }
+    }
+    for (var id : directories()) {
+      try {
+        if (!machines.containsKey(id)) {
+          remove(id);
+        }
+      } catch (IOException e) {
+        LOG.warn("machine {} was never started and can't be removed yet: {}", id, e.getMessage());
+      }
+    }
+    return found;
+  }
+
+  private List<String> directories() throws IOException {
+    try (var entries = Files.list(directory.resolve("machines"))) {
+      return entries.map(entry -> entry.getFileName().toString()).toList();
+    }
+  }
+
+  @Override
+  public boolean has(String taskId) {
+    return machines.containsKey(taskId) && !Files.exists(directory(taskId).arriving());
+  }
+
+  /// [Signal#KILL] pulls the plug. Anything else is the power button.
+  @Override
+  public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
+    try {
+      return machine(taskId).stop(Signal.KILL.equals(signal) ? Duration.ZERO : grace);
+    } catch (NoSuchFileException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  /// See [ProcessRuntime#freeze]. The guest's agent first freezes its file systems, if it can.
+  public Freezer.Freeze freeze(String taskId, Duration limit) throws IOException {
+    var processes = supervisorOf(taskId);
+    return machine(taskId).fileSystems(clock).around(() -> processes.freeze(taskId, limit));
+  }
+
+  /// Why the disks of a machine were as after a power failure during its last freeze, or "".
+  public String unflushed(String taskId) throws IOException {
+    return machine(taskId).fileSystems(clock).problem();
+  }
+
+  @Override
+  public Execution exec(String taskId, List<String> command, Duration timeout)
+      throws RuntimeRejection, IOException, InterruptedException {
+    return machine(taskId).guest(clock).exec(command, timeout);
+  }
+
+  @Override
+  public UserCommand exec(ExecRun run) throws RuntimeRejection, IOException {
+    return machine(run.getTarget()).guest(clock).exec(run.getConfig());
+  }
+
+  @Override
+  public UserCommand console(String taskId, Console console) throws RuntimeRejection, IOException {
+    return machine(taskId).guest(clock).console(console);
+  }
+
+  @Override
+  public @Nullable Object awaitThaw(String taskId) throws InterruptedException {
+    var present = supervisor;
+    var machine = machines.get(taskId);
+    if (present == null || machine == null) {
+      return null;
+    }
+    var _ = present.awaitThaw(taskId);
+    return machine.fileSystems(clock).awaitThaw();
+  }
+
+  @Override
+  public void remove(String taskId) throws IOException {
+    var present = supervisor;
+    if (present == null) {
+      return;
+    }
+    present.remove(taskId);
+    var machine = machines.get(taskId);
+    if (machine != null) {
+      // Its clean-up must not hit a machine of the same id that migrates back.
+      machine.view().exit().join();
+    }
+    retire(taskId);
+    store.release(taskId::equals);
+    FileTree.delete(directory(taskId).path());
+    machines.remove(taskId);
+  }
+
+  @Override
+  public TaskUsage usage(String taskId) throws IOException {
+    return supervisorOf(taskId).usage(taskId);
+  }
+
+  private ProcessRuntime supervisorOf(String taskId) throws IOException {
+    machine(taskId);
+    return processes();
+  }
+
+  @Override
+  public LogReader logs(String taskId, LogOptions options) throws IOException {
+    return supervisorOf(taskId).logs(taskId, options);
+  }
+
+  @Override
+  public Map<String, List<String>> warnings() throws IOException {
+    var present = supervisor;
+    var warnings = new HashMap<>(present == null ? Map.of() : present.warnings());
+    for (var machine : machines.values()) {
+      if (machine.waitsForDiskSpace()) {
+        var all = new ArrayList<>(warnings.getOrDefault(machine.id(), List.of()));
+        all.add("the guest is paused because the node's disk is full. Free space, and it goes on.");
+        warnings.put(machine.id(), all);
+      }
+    }
+    return warnings;
+  }
+
+  @Override
+  public void purge() throws IOException {
+    adopt();
+    for (var id : List.copyOf(machines.keySet())) {
+      remove(id);
+    }
+  }
+
+  @Override
+  public void close() {
+    qemu.onChange(() -> {});
+    machines.values().forEach(RunningVm::close);
+    var present = supervisor;
+    if (present != null) {
+      present.close();
+    }
+  }
+}

@@ -1,0 +1,41 @@
+package dev.skein.worker.vm.guest;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/// A process that thaws a guest's file systems when its input ends, which it does when the daemon
+/// dies. The daemon kills it after its own thaw.
+final class ThawGuard {
+  private static final Duration LIMIT = Duration.ofMinutes(10);
+
+  private ThawGuard() {}
+
+  static Process start(Path socket) throws IOException {
+    var java = Path.of(System.getProperty("java.home", ""), "bin", "java").toString();
+    var classes = System.getProperty("java.class.path", "");
+    return new ProcessBuilder(
+            "setsid",
+            java,
+            "-Xmx32m",
+            "-Xint",
+            "-XX:+UseSerialGC",
+            "-XX:-UsePerfData",
+            "-cp",
+            classes,
+            ThawGuard.class.getName(),
+            socket.toString())
+        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+        .redirectError(ProcessBuilder.Redirect.DISCARD)
+        .start();
+  }
+
+  /// @param arguments the agent's socket
+  static void main(String[] arguments) throws IOException, InterruptedException {
+    System.in.transferTo(OutputStream.nullOutputStream());
+    try (var agent = new GuestAgent(Path.of(arguments[0]), LIMIT, ProcessHandle.current().pid())) {
+      var _ = agent.count(FileSystemFreeze.THAW, LIMIT);
+    }
+  }
+}

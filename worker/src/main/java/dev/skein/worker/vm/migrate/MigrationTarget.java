@@ -1,0 +1,214 @@
+package dev.skein.worker.vm.migrate;
+
+import dev.skein.model.TaskImages;
+import dev.skein.proto.v1.MachineOffer;
+import dev.skein.proto.v1.MachineSent;
+import dev.skein.proto.v1.MachineStream;
+import dev.skein.proto.v1.Peer;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.proto.v1.VolumeRequest;
+import dev.skein.worker.agent.effect.IncomingTask;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.transfer.TransferStream;
+import dev.skein.worker.vm.RunningVm;
+import dev.skein.worker.vm.VmDisk;
+import dev.skein.worker.vm.VmRuntime;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.function.Consumer;
+
+/// The target's end of one migration, until the switch. The machine follows the leader's order; the
+/// source gives only data and the sizes of the disks. The job's thread calls it.
+final class MigrationTarget implements AutoCloseable {
+  private static final Duration POLL = Duration.ofMillis(250);
+  private static final String SENT = "sent";
+  private static final String NBD = "nbd";
+  private static final String MEMORY = "incoming";
+
+  private final VolumeOrder order;
+  private final QemuMigrator.Parts parts;
+  private final MigrationStreams streams = new MigrationStreams();
+  private final MigrationEvents events = new MigrationEvents();
+  private List<PortConfig> ports = List.of();
+  private long received;
+
+  /// When the guest was paused, by this node's monotonic clock.
+  private volatile long pausedAt;
+
+  MigrationTarget(QemuMigrator.Parts parts, VolumeOrder order) {
+    this.parts = parts;
+    this.order = order;
+  }
+
+  void receive(Path staging, Consumer<VolumeProgress> progress)
+      throws IOException, RuntimeRejection, InterruptedException {
+    var id = order.getJob().getTaskId();
+    var task = IncomingTask.of(order, parts.hostname());
+    var fetched =
+        parts
+            .machines()
+            .fetch(
+                id,
+                TaskImages.of(order.getTaskSpec()),
+                text -> progress.accept(VolumeProgress.newBuilder().setActivity(text).build()));
+    // On a thread of its own, because an interrupt does not end the wait for a socket.
+    var offered = new FutureTask<>(() -> download(staging, progress));
+    var downloader = MigrationStreams.start(offered);
+    MachineOffer offer;
+    try {
+      offer = offered.get();
+    } catch (ExecutionException e) {
+      throw new IOException(lost(Objects.requireNonNull(e.getCause())), e);
+    } catch (InterruptedException e) {
+      close();
+      downloader.join();
+      throw e;
+    }
+    var attached = parts.network().attach(task.network());
+    ports = attached.ports();
+    var arrival =
+        new VmRuntime.Arrival(staging, offer.getDisksMap(), offer.getSeed().toByteArray());
+    var machine = fetched.receive(task.spec(), task.provisions(attached), arrival);
+    var qmp = machine.qmp();
+    streams.add(qmp.listen(events)::run);
+    qmp.execute(
+        "nbd-server-start",
+        Map.of(
+            "addr",
+            Map.of("type", "unix", "data", Map.of("path", RunningVm.EXCHANGE + "/" + NBD))));
+    var volumes = machine.disks().stream().map(VmDisk::volume).filter(name -> !name.isEmpty());
+    if (!volumes.allMatch(order.getJob().getVolumesList()::contains)) {
+      throw new IOException("the machine has a volume that the job lacks");
+    }
+    var nodes =
+        machine.disks().stream().filter(disk -> !disk.readOnly()).map(VmDisk::node).toList();
+    if (!offer.getDisksMap().keySet().equals(Set.copyOf(nodes))) {
+      throw new IOException("the machine has other disks on node " + order.getSourceName());
+    }
+    for (var node : nodes) {
+      qmp.execute(
+          "block-export-add",
+          Map.of("type", "nbd", "id", "export-" + node, "node-name", node, "writable", true));
+      relay(request(MachineStream.MACHINE_STREAM_DISK).setDisk(node), machine, NBD);
+    }
+    MirrorCommands.enable(machine, "events");
+    qmp.execute("migrate-incoming", Map.of("uri", "unix:" + RunningVm.EXCHANGE + "/" + MEMORY));
+    relay(request(MachineStream.MACHINE_STREAM_MEMORY), machine, MEMORY);
+  }
+
+  private MachineOffer download(Path staging, Consumer<VolumeProgress> progress)
+      throws IOException {
+    var control = link(request(MachineStream.MACHINE_STREAM_CONTROL)).input();
+    var offer = MachineOffer.parseFrom(MigrationStreams.read(control));
+    MigrationStreams.start(() -> awaitSent(control));
+    for (var name : order.getJob().getVolumesList()) {
+      var request = request(MachineStream.MACHINE_STREAM_FILES).setVolume(name);
+      try (var link = link(request)) {
+        StaticFileCopy.unpack(counted(link, progress), staging.resolve(name));
+        link.end("");
+      }
+      if (offer.containsReadOnly(name)) {
+        try (var link = link(request.setDisk(offer.getReadOnlyOrThrow(name)))) {
+          StaticFileCopy.receiveDisk(
+              counted(link, progress), staging.resolve(name), request.getDisk());
+          link.end("");
+        }
+      }
+    }
+    return offer;
+  }
+
+  private InputStream counted(TransferStream link, Consumer<VolumeProgress> progress) {
+    return new FilterInputStream(link.input()) {
+      @Override
+      public int read(byte[] into, int from, int length) throws IOException {
+        var count = in.read(into, from, length);
+        received += Math.max(0, count);
+        progress.accept(
+            VolumeProgress.newBuilder()
+                .setActivity("copying files")
+                .setBytesDone(received)
+                .build());
+        return count;
+      }
+    };
+  }
+
+  private void awaitSent(InputStream control) {
+    try {
+      var sent = MachineSent.parseFrom(MigrationStreams.read(control));
+      pausedAt = parts.transfers().now() - sent.getPausedNanos();
+      parts.network().importFlows(order.getJob().getTaskId(), sent.getFlows().toByteArray());
+      events.note(SENT);
+    } catch (IOException | RuntimeException e) {
+      events.fail(lost(e));
+    }
+  }
+
+  private String lost(Throwable cause) {
+    return "cannot copy from node %s: %s"
+        .formatted(
+            order.getSourceName(),
+            Objects.requireNonNullElse(cause.getMessage(), "the connection has ended"));
+  }
+
+  private VolumeRequest.Builder request(MachineStream stream) {
+    return VolumeRequest.newBuilder().setJobId(order.getJob().getId()).setStream(stream);
+  }
+
+  private TransferStream link(VolumeRequest.Builder request) throws IOException {
+    var source =
+        Peer.newBuilder()
+            .setNodeId(order.getJob().getSourceNodeId())
+            .setName(order.getSourceName())
+            .setAddr(order.getSourceAddr())
+            .setPort(order.getSourcePort());
+    return streams.add(parts.transfers().link(source.build(), request.build()));
+  }
+
+  private void relay(VolumeRequest.Builder request, RunningVm machine, String socket)
+      throws IOException {
+    var qemu =
+        streams.add(
+            SocketChannel.open(UnixDomainSocketAddress.of(machine.exchange().resolve(socket))));
+    var link = link(request);
+    MigrationStreams.start(() -> MigrationStreams.relay(link, qemu));
+  }
+
+  /// QEMU's own completion is not enough: the source's may have failed, and continued the guest.
+  List<PortConfig> awaitGuest(RunningVm machine) throws IOException, InterruptedException {
+    for (var event : List.of("MIGRATION completed", SENT)) {
+      while (!events.await(event, POLL)) {
+        if (!machine.runs()) {
+          throw new IOException(
+              "QEMU has ended on node %s: %s"
+                  .formatted(order.getTargetName(), machine.view().exit().join().message()));
+        }
+      }
+    }
+    machine.qmp().execute("nbd-server-stop");
+    return ports;
+  }
+
+  Duration pause() {
+    return Duration.ofNanos(Math.max(0, parts.transfers().now() - pausedAt));
+  }
+
+  @Override
+  public void close() {
+    streams.close();
+  }
+}

@@ -1,0 +1,141 @@
+package dev.skein.worker.vm.migrate;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.worker.vm.Qmp;
+import dev.skein.worker.vm.RunningVm;
+import dev.skein.worker.vm.VmDisk;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+
+/// QEMU's commands that begin and undo the copying of a machine.
+final class MirrorCommands {
+  private static final String PREFIX = "mirror-";
+  private static final Duration POLL = Duration.ofMillis(5);
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Set<String> ENDED = Set.of("none", "completed", "failed", "cancelled");
+
+  private MirrorCommands() {}
+
+  /// That of a mirror's job, its node and its socket.
+  static String name(int index) {
+    return PREFIX + index;
+  }
+
+  static void enable(RunningVm machine, String... capabilities) throws IOException {
+    var all = Stream.of(capabilities).map(name -> Map.of("capability", name, "state", true));
+    machine.qmp().execute("migrate-set-capabilities", Map.of("capabilities", all.toList()));
+  }
+
+  /// An error of the target ends the mirror, and the guest's write succeeds all the same.
+  ///
+  /// @param rate limits the copy of the old data, but not the guest's writes; 0 for no limit
+  static void start(RunningVm machine, VmDisk disk, String name, long rate) throws IOException {
+    var server = Map.of("type", "unix", "path", RunningVm.EXCHANGE + "/" + name);
+    machine
+        .qmp()
+        .execute(
+            "blockdev-add",
+            Map.of(
+                "driver",
+                "nbd",
+                "node-name",
+                name,
+                "server",
+                server,
+                "export",
+                disk.node(),
+                "discard",
+                "unmap"));
+    machine
+        .qmp()
+        .execute(
+            "blockdev-mirror",
+            Map.of(
+                "job-id",
+                name,
+                "device",
+                disk.node(),
+                "target",
+                name,
+                "sync",
+                disk.layer() ? "top" : "full",
+                "copy-mode",
+                "write-blocking",
+                "speed",
+                rate,
+                // The guest's writes queue behind that much.
+                "buf-size",
+                rate == 0 ? 4 << 20 : Math.clamp(rate / 16, 64 << 10, 4 << 20)));
+  }
+
+  static VolumeProgress progress(RunningVm machine) throws IOException {
+    var jobs = own(machine, "query-block-jobs", "device");
+    return VolumeProgress.newBuilder()
+        .setActivity("copying disks")
+        .setBytesDone(jobs.stream().mapToLong(job -> job.get("offset").getAsLong()).sum())
+        .setBytesTotal(jobs.stream().mapToLong(job -> job.get("len").getAsLong()).sum())
+        .build();
+  }
+
+  private static List<JsonObject> own(RunningVm machine, String query, String key)
+      throws IOException {
+    return machine.qmp().execute(query).getAsJsonArray().asList().stream()
+        .map(JsonElement::getAsJsonObject)
+        .filter(each -> each.get(key).getAsString().startsWith(PREFIX))
+        .toList();
+  }
+
+  /// Ends a migration at whatever step it is, continues the guest, and removes the mirrors. Their
+  /// streams must be closed.
+  static void undo(RunningVm machine) throws IOException {
+    var qmp = machine.qmp();
+    qmp.execute("migrate_cancel");
+    await(() -> ENDED.contains(status(machine)) && !machine.state().equals("finish-migrate"));
+    machine.release();
+    if (Set.of("paused", "postmigrate").contains(machine.state())) {
+      machine.resume();
+    }
+    await(
+        () -> {
+          try {
+            for (var job : own(machine, "query-block-jobs", "device")) {
+              qmp.execute(
+                  "block-job-cancel",
+                  Map.of("device", job.get("device").getAsString(), "force", true));
+            }
+            for (var node : own(machine, "query-named-block-nodes", "node-name")) {
+              qmp.execute("blockdev-del", Map.of("node-name", node.get("node-name").getAsString()));
+            }
+            return true;
+          } catch (Qmp.Refusal e) {
+            // A job has ended meanwhile, or has yet to let go of its node.
+            return false;
+          }
+        });
+  }
+
+  private static String status(RunningVm machine) throws IOException {
+    var status = machine.qmp().execute("query-migrate").getAsJsonObject().get("status");
+    return status == null ? "none" : status.getAsString();
+  }
+
+  private interface Condition {
+    boolean holds() throws IOException;
+  }
+
+  private static void await(Condition condition) throws IOException {
+    for (var left = PATIENCE.dividedBy(POLL); !condition.holds(); left--) {
+      if (left == 0 || Thread.currentThread().isInterrupted()) {
+        throw new IOException("QEMU has not ended the migration yet");
+      }
+      LockSupport.parkNanos(POLL.toNanos());
+    }
+  }
+}

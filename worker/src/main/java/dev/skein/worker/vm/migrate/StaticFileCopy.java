@@ -1,0 +1,89 @@
+package dev.skein.worker.vm.migrate;
+
+import dev.skein.host.archive.ConfinedTree;
+import dev.skein.host.archive.Packer;
+import dev.skein.host.archive.Unpacker;
+import dev.skein.host.file.PinnedFile;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/// Copies what the guest can't change in a volume, once.
+final class StaticFileCopy {
+  private static final int BLOCK_BYTES = 32 << 10;
+  private static final long END = -1;
+
+  private StaticFileCopy() {}
+
+  /// @param disks the names of the files in `_data` that travel in another way
+  static void pack(Path volume, List<String> disks, OutputStream out) throws IOException {
+    var omitted = new HashSet<>(Set.of("/users", "/seal"));
+    disks.forEach(name -> omitted.add("/_data/" + name));
+    try (var root = PinnedFile.open(volume)) {
+      Packer.pack(new ConfinedTree(root), "/", omitted, out);
+    }
+  }
+
+  static void unpack(InputStream in, Path volume) throws IOException {
+    try (var root = PinnedFile.open(volume)) {
+      new Unpacker(new ConfinedTree(root), "/", null, true).unpack(in);
+    }
+    in.transferTo(OutputStream.nullOutputStream());
+    if (!Files.isDirectory(volume.resolve("_data"), LinkOption.NOFOLLOW_LINKS)) {
+      throw new IOException("the copy of " + volume.getFileName() + " has no directory _data");
+    }
+  }
+
+  private static Path disk(Path volume, String name) throws IOException {
+    if (!name.matches("[a-z0-9][a-z0-9.]{0,63}")) {
+      throw new IOException("the name of a disk's file is invalid");
+    }
+    return volume.resolve("_data").resolve(name);
+  }
+
+  /// Sends a read-only disk without its holes: each block after its offset, and the last always.
+  static void sendDisk(Path volume, String name, OutputStream to) throws IOException {
+    var file = disk(volume, name);
+    var out = new DataOutputStream(to);
+    var block = new byte[BLOCK_BYTES];
+    var zeros = new byte[BLOCK_BYTES];
+    var size = Files.size(file);
+    try (var in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+      for (var offset = 0L; offset < size; offset += BLOCK_BYTES) {
+        var length = in.readNBytes(block, 0, BLOCK_BYTES);
+        if (offset + BLOCK_BYTES >= size || !Arrays.equals(block, zeros)) {
+          out.writeLong(offset);
+          out.writeChar(length);
+          out.write(block, 0, length);
+        }
+      }
+    }
+    out.writeLong(END);
+    out.flush();
+  }
+
+  static void receiveDisk(InputStream from, Path volume, String name) throws IOException {
+    var file = disk(volume, name);
+    var in = new DataInputStream(from);
+    try (var out =
+        Files.newByteChannel(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+      Files.setAttribute(file, "unix:mode", 0600);
+      for (long offset; (offset = in.readLong()) != END; ) {
+        Channels.newOutputStream(out.position(offset)).write(in.readNBytes(in.readChar()));
+      }
+    }
+    // The source still writes the stream's end, which would fail on a closed connection.
+    in.transferTo(OutputStream.nullOutputStream());
+  }
+}

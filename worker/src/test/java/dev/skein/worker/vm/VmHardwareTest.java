@@ -1,0 +1,70 @@
+package dev.skein.worker.vm;
+
+import static dev.skein.proto.v1.Accelerator.ACCELERATOR_KVM;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.TextFormat;
+import dev.skein.proto.v1.VmSpec;
+import dev.skein.proto.v1.VmSupport;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class VmHardwareTest {
+  private static final VmSupport NODE =
+      VmSupport.newBuilder()
+          .addAllMachineTypes(List.of("pc-i440fx-7.2", "pc-q35-7.2", "pc-q35-6.0"))
+          .addAllCpuModels(List.of("486-v1", "Nehalem-v1", "qemu64-v1"))
+          .build();
+
+  private static VmSpec hardware(String spec, DiskFiles.@Nullable Pins pins) throws Exception {
+    return VmHardware.of(TextFormat.parse(spec, VmSpec.class), Map.of(), pins, NODE);
+  }
+
+  @Test
+  void theSpecOverridesTheKeptDiskWhichOverridesTheNodesChoice() throws Exception {
+    assertThat(hardware("", null))
+        .extracting(VmSpec::getMachineType, VmSpec::getCpuModel)
+        .containsExactly("pc-q35-7.2", "Nehalem-v1");
+    assertThat(
+            hardware("cpu_model: '486-v1'", new DiskFiles.Pins("", "", "pc-q35-6.0", "qemu64-v1")))
+        .extracting(VmSpec::getMachineType, VmSpec::getCpuModel)
+        .containsExactly("pc-q35-6.0", "486-v1");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "cpu_model: \"486-v1,+vmx\" | run the CPU model",
+        "machine_type: \"pc-q35-9.0\" | run the machine type",
+        "machine_type: \"pc-q35-7.2\" disk_bus: DISK_BUS_IDE | has no IDE controller",
+        "firmware: FIRMWARE_UEFI | install the package ovmf"
+      })
+  void whatTheNodeLacksIsNamed(String spec, String reason) {
+    assertThatThrownBy(() -> hardware(spec, null)).hasMessageContaining(reason);
+  }
+
+  private static void attach(String bus, int disks, boolean readOnly) throws Exception {
+    var command =
+        new QemuCommand("t", hardware("disk_bus: DISK_BUS_" + bus, null), ACCELERATOR_KVM);
+    for (var index = 0; index < disks; index++) {
+      var disk = new VmDisk("data" + index, "v", "disk.raw", 512, false, readOnly);
+      command.drive(new DiskFiles.Drive(disk, "s", Path.of("file"), null));
+    }
+  }
+
+  @Test
+  void aBusHasItsLimits() throws Exception {
+    attach("SCSI", 16, true);
+    attach("IDE", 3, false);
+    assertThatThrownBy(() -> attach("VIRTIO", 17, false)).hasMessageContaining("at most 16 disks");
+    assertThatThrownBy(() -> attach("IDE", 4, false)).hasMessageContaining("at most 3 disks");
+    assertThatThrownBy(() -> attach("SATA", 1, true)).hasMessageContaining("no read-only disks");
+  }
+}

@@ -1,0 +1,154 @@
+package dev.skein.worker.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.TextFormat;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.DriverConfig;
+import dev.skein.proto.v1.VmSpec;
+import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.container.ContainerLab;
+import dev.skein.worker.runtime.log.LogOptions;
+import dev.skein.worker.runtime.log.LogStream;
+import dev.skein.worker.sandbox.Layers;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+
+/// A runtime of virtual machines on a [ContainerLab], with guests that are only a boot sector.
+public final class VmLab {
+  /// Adds 1 to the first byte of the second sector, and prints it as a line on the serial port.
+  private static final String COUNT =
+      "31c08ed88ec0bb007eb9020030f6b80102cd13fe07b80103cd13baf8038a070430eeb00aee";
+
+  /// What a guest does after it has counted its boot.
+  public static final String HALT = "f4ebfd";
+
+  public static final String POWER_OFF = "ba0406b80020ef" + HALT;
+  static final String PANIC = "ba0505b001ee" + HALT;
+  static final String REBOOT_ONCE = "803f017509baf90cb006ee" + HALT + POWER_OFF;
+
+  /// Prints 0 if it can read the sector at 1 GiB, and otherwise 1.
+  static final String READ_FAR =
+      "666a006668000020006a006800806a016a1089e6b442b280cd13b0301400baf803eeb00aee" + POWER_OFF;
+
+  public final ContainerLab containers = new ContainerLab();
+  private VmRuntime runtime = open();
+  private int images;
+
+  public VmLab() throws Exception {}
+
+  private VmRuntime open() throws IOException {
+    var opened =
+        new VmRuntime(
+            containers.directory.resolve("vm"),
+            containers.daemonId,
+            containers.runtime(),
+            InstantSource.system());
+    opened.allowEmulation(true);
+    return opened;
+  }
+
+  public VmRuntime runtime() {
+    return runtime;
+  }
+
+  /// Replaces the runtimes, as the next daemon does, and returns the tasks that it finds.
+  public Map<String, RunningTask> restart() throws Exception {
+    runtime.close();
+    containers.withoutRuntime(() -> {});
+    runtime = open();
+    containers.runtime().adopt();
+    return runtime.adopt();
+  }
+
+  /// A raw disk of 1 MiB.
+  static byte[] disk(String ending) {
+    return ByteBuffer.allocate(1 << 20)
+        .put(HexFormat.of().parseHex(COUNT + ending))
+        .putShort(510, (short) 0x55aa)
+        .array();
+  }
+
+  /// Pushes an image with one disk, and returns its name.
+  public String image(String ending) throws IOException {
+    var files = containers.directory.resolve("guest" + ++images);
+    var disk = Files.createDirectories(files.resolve("disk")).resolve("disk.img");
+    // As in KubeVirt's images, which others than the owner can't read.
+    Files.setAttribute(Files.write(disk, disk(ending)), "unix:mode", 0440);
+    return containers.registry.push("guest" + images, "1", Map.of(), List.of(Layers.pack(files)));
+  }
+
+  /// A task whose `hardware` is a [VmSpec] and whose `settings` are a [ContainerSpec], both in
+  /// protobuf's text format.
+  public static TaskSpec task(String id, String image, String hardware, String settings)
+      throws IOException {
+    var vm = VmSpec.newBuilder().setMemoryBytes(Vms.MEMORY_MIN);
+    TextFormat.merge(hardware, vm);
+    var spec = TextFormat.parse(settings, ContainerSpec.class).toBuilder().setImage(image);
+    return TaskSpec.of(id, List.of())
+        .withContainer(
+            new ContainerOptions(spec.build(), DriverConfig.getDefaultInstance(), vm.build()));
+  }
+
+  /// The settings for a volume that is a disk.
+  public static String volume(String name, String target, long bytes) {
+    return "mounts { type: MOUNT_TYPE_VOLUME source: '%s' target: '%s' volume_options { disk_bytes: %d } }"
+        .formatted(name, target, bytes);
+  }
+
+  public VmRuntime.FetchedMachine fetch(TaskSpec spec) throws IOException {
+    var image = Objects.requireNonNull(spec.container()).spec().getImage();
+    return runtime.fetch(spec.id(), List.of(image), _ -> {});
+  }
+
+  public RunningTask run(TaskSpec spec) throws Exception {
+    return fetch(spec).prepare(spec).start(Provisions.of(null));
+  }
+
+  static Exit exitOf(RunningTask task) throws Exception {
+    return task.exit().get(2, TimeUnit.MINUTES);
+  }
+
+  /// What the guest has written to its serial port.
+  public List<String> lines(String id) throws Exception {
+    var lines = new ArrayList<String>();
+    try (var reader = runtime.logs(id, LogOptions.ALL)) {
+      for (var entry = reader.next(); entry != null; entry = reader.next()) {
+        if (entry.stream() == LogStream.STDOUT) {
+          lines.add(entry.line().strip());
+        }
+      }
+    }
+    return lines;
+  }
+
+  public void awaitLine(String id, String line) throws Exception {
+    ContainerLab.await(() -> lines(id).contains(line) || !runtime.machine(id).runs());
+    assertThat(lines(id)).contains(line);
+  }
+
+  public void close() throws Exception {
+    try {
+      runtime.close();
+      runtime = open();
+      runtime.purge();
+      runtime.close();
+      assertThat(containers.containers()).isEmpty();
+    } finally {
+      containers.close();
+    }
+  }
+}

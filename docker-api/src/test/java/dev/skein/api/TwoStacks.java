@@ -26,11 +26,11 @@ import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.manager.session.log.LogBroker;
-import dev.skein.manager.session.volume.VolumeQuestions;
 import dev.skein.manager.usage.UsageService;
 import dev.skein.manager.usage.UsageStore;
-import dev.skein.manager.volume.ClusterVolumeService;
-import dev.skein.manager.volume.CopyNodes;
+import dev.skein.manager.volume.service.ClusterVolumeService;
+import dev.skein.manager.volume.service.CopyNodeSelector;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.model.Sha256;
@@ -138,9 +138,9 @@ final class TwoStacks implements AutoCloseable {
         new ExecBroker(
             store::state,
             none,
-            new CopyNodes(new VolumeQuestions(none, new IdSource(new Random(1)))));
+            new CopyNodeSelector(new VolumeQueries(none, new IdSource(new Random(1)))));
     execs.begin();
-    var questions = new VolumeQuestions((_, _) -> CompletableFuture.completedFuture(false), ids);
+    var questions = new VolumeQueries((_, _) -> CompletableFuture.completedFuture(false), ids);
     return List.of(
         new ControlService(
             store,

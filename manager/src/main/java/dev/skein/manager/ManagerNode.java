@@ -43,12 +43,12 @@ import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.log.LogBroker;
-import dev.skein.manager.session.volume.VolumeQuestions;
 import dev.skein.manager.usage.UsageKeeper;
-import dev.skein.manager.volume.ClusterVolumeService;
-import dev.skein.manager.volume.CopyNodes;
 import dev.skein.manager.volume.backup.RepositoryChecker;
 import dev.skein.manager.volume.backup.VolumeBackupService;
+import dev.skein.manager.volume.service.ClusterVolumeService;
+import dev.skein.manager.volume.service.CopyNodeSelector;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Proxies;
 import dev.skein.proto.v1.NodeReport;
@@ -171,8 +171,8 @@ public final class ManagerNode implements AutoCloseable {
             logs,
             stats,
             leaderAbsence::isLong);
-    var questions = new VolumeQuestions(dispatcher::send, ids);
-    var execs = new ExecBroker(store::state, dispatcher::send, new CopyNodes(questions));
+    var questions = new VolumeQueries(dispatcher::send, ids);
+    var execs = new ExecBroker(store::state, dispatcher::send, new CopyNodeSelector(questions));
     var upgrades =
         new UpgradeService(config, store, mutations, raft::peers, roster::lead, dispatcher::send);
     this.duties =

@@ -17,18 +17,18 @@ import dev.skein.proto.v1.VolumeUsers;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.task.WorkerTask;
-import dev.skein.worker.copy.RsyncCopier;
-import dev.skein.worker.restic.ResticBackups;
 import dev.skein.worker.runtime.container.ContainerRuntime;
-import dev.skein.worker.site.Migrator;
-import dev.skein.worker.site.SiteAnswers;
-import dev.skein.worker.site.Sweeper;
-import dev.skein.worker.site.VolumeSite;
 import dev.skein.worker.transfer.Transfers;
-import dev.skein.worker.volume.DiscardedDisks;
-import dev.skein.worker.volume.VolumeGuard;
-import dev.skein.worker.volume.VolumeShelf;
-import dev.skein.worker.volume.VolumeStore;
+import dev.skein.worker.volume.copy.RsyncCopier;
+import dev.skein.worker.volume.job.ExpiredCopySweeper;
+import dev.skein.worker.volume.job.Migrator;
+import dev.skein.worker.volume.job.VolumeJobExecutor;
+import dev.skein.worker.volume.job.VolumeQueryHandler;
+import dev.skein.worker.volume.restic.ResticBackups;
+import dev.skein.worker.volume.store.DiscardedDisks;
+import dev.skein.worker.volume.store.VolumeGuard;
+import dev.skein.worker.volume.store.VolumeStaging;
+import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -50,8 +50,8 @@ final class NodeVolumes implements AutoCloseable {
   private final LeaderCalls leader;
   private final VolumeStore store;
   private final VolumeGuard guard;
-  private final VolumeSite site;
-  private final SiteAnswers questions;
+  private final VolumeJobExecutor site;
+  private final VolumeQueryHandler questions;
   private final VolumeWatcher watcher;
   private final ExecutorService answering = Executors.newVirtualThreadPerTaskExecutor();
   private volatile @Nullable Agent agent;
@@ -69,7 +69,7 @@ final class NodeVolumes implements AutoCloseable {
     store = containers.volumes();
     guard = store.guard();
     var parts =
-        new VolumeSite.Parts(
+        new VolumeJobExecutor.Parts(
             config.nodeId(),
             shelf(config, containers, runtimes.machines()::runs),
             new RsyncCopier(transfers, config.directory()),
@@ -81,16 +81,16 @@ final class NodeVolumes implements AutoCloseable {
                 config.clock()),
             this::send,
             config.clock(),
-            VolumeSite.PATIENCE);
-    site = new VolumeSite(parts);
-    questions = new SiteAnswers(site, parts);
+            VolumeJobExecutor.PATIENCE);
+    site = new VolumeJobExecutor(parts);
+    questions = new VolumeQueryHandler(site, parts);
     watcher = new VolumeWatcher(containers);
   }
 
-  private static VolumeShelf shelf(
+  private static VolumeStaging shelf(
       WorkerConfig config, ContainerRuntime containers, Predicate<String> machines)
       throws IOException {
-    return new VolumeShelf(
+    return new VolumeStaging(
         containers.volumes(),
         machines.or(
             id -> containers.access().find(id).filter(run -> !run.exit().isDone()).isPresent()),
@@ -99,9 +99,10 @@ final class NodeVolumes implements AutoCloseable {
   }
 
   /// Deletes the expired and the incomplete copies of a node outside a swarm.
-  static Sweeper sweepAlone(WorkerConfig config, ContainerRuntime containers) throws IOException {
+  static ExpiredCopySweeper sweepAlone(WorkerConfig config, ContainerRuntime containers)
+      throws IOException {
     var spares = shelf(config, containers, _ -> false).spares();
-    var sweeper = new Sweeper(spares, config.clock(), _ -> true);
+    var sweeper = new ExpiredCopySweeper(spares, config.clock(), _ -> true);
     sweeper.wake();
     return sweeper;
   }

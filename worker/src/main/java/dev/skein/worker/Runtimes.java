@@ -9,7 +9,7 @@ import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
 import dev.skein.worker.vm.VmRuntime;
-import dev.skein.worker.volume.VolumeStore;
+import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;

@@ -17,10 +17,10 @@ import dev.skein.worker.image.store.WantedImages;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
-import dev.skein.worker.site.Sweeper;
 import dev.skein.worker.transfer.Transfers;
-import dev.skein.worker.volume.SpareCopies;
-import dev.skein.worker.volume.VolumeService;
+import dev.skein.worker.volume.job.ExpiredCopySweeper;
+import dev.skein.worker.volume.store.InactiveCopies;
+import dev.skein.worker.volume.store.VolumeService;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ public final class StandaloneWorker implements AutoCloseable {
   private final NodeNetworks networks;
   private final NodeEngine engine;
   private final LocalServer local;
-  private final Sweeper sweeper;
+  private final ExpiredCopySweeper sweeper;
 
   /// Takes over the one-off containers, removes the tasks of a former swarm, and starts to serve.
   public StandaloneWorker(WorkerConfig config) throws IOException {
@@ -85,7 +85,7 @@ public final class StandaloneWorker implements AutoCloseable {
   public static boolean hasContent(Path directory) {
     return Files.exists(directory.resolve("container").resolve("socket"))
         || Files.exists(directory.resolve(ONE_OFFS))
-        || SpareCopies.wereEverIn(directory.resolveSibling("volumes"));
+        || InactiveCopies.wereEverIn(directory.resolveSibling("volumes"));
   }
 
   /// Whether a worker's directory holds what a member knows of its swarm.

@@ -8,7 +8,7 @@ import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
-import dev.skein.worker.volume.VolumeCensus;
+import dev.skein.worker.volume.store.VolumeInventory;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -91,7 +91,7 @@ final class VolumeWatcher implements AutoCloseable {
   private boolean count() {
     try {
       var before = names;
-      var after = VolumeCensus.of(containers.volumes());
+      var after = VolumeInventory.of(containers.volumes());
       names = after;
       return !after.equals(before);
     } catch (IOException e) {

@@ -4,7 +4,7 @@ import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.host.process.Programs;
-import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.RealTime;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.MoveVolumeRequest;

@@ -15,7 +15,7 @@ import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
-import dev.skein.worker.site.MigrationState;
+import dev.skein.worker.volume.job.MigrationState;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -14,6 +14,8 @@ import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.admission.DiskWarnings;
+import dev.skein.manager.volume.admission.RepositoryAdmission;
+import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.ClusterSpec;

@@ -5,6 +5,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.manager.fact.cron.CronException;
 import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.proto.v1.BackupConfig;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.state.ClusterState;

@@ -4,7 +4,6 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.fact.Repositories;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
@@ -12,6 +11,8 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.admission.RepositoryAdmission;
+import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;

@@ -11,6 +11,7 @@ import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.route.admission.RouteRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Ports;

@@ -7,10 +7,10 @@ import dev.skein.manager.plan.pack.UsagePlan;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.volume.VolumeQuestions;
 import dev.skein.manager.usage.DemandReader;
 import dev.skein.manager.usage.Measured;
 import dev.skein.manager.usage.UsageStore;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CapacityGrpc;
 import dev.skein.proto.v1.CapacityQuery;
@@ -51,7 +51,7 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
 
   private final ClusterStore cluster;
   private final UsageStore usage;
-  private final VolumeQuestions questions;
+  private final VolumeQueries questions;
   private final Mutations mutations;
   private final IdSource ids;
   private final InstantSource clock;
@@ -72,7 +72,7 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
   public CapacityService(
       ClusterStore cluster,
       UsageStore usage,
-      VolumeQuestions questions,
+      VolumeQueries questions,
       Mutations mutations,
       IdSource ids,
       InstantSource clock) {

@@ -1,9 +1,9 @@
 package dev.skein.manager.capacity;
 
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
@@ -49,7 +49,7 @@ final class Room {
   String take(Service service, List<Task> replicas, Resources wanted) {
     var spec = service.getSpec();
     var asked = Requirements.of(service);
-    var isTied = VolumeHomes.binds(state, service) || !Defaults.isReplicated(spec);
+    var isTied = VolumeLocator.binds(state, service) || !Defaults.isReplicated(spec);
     // Other nodes may be closed to these by their siblings.
     var stays =
         isTied || asked.maxReplicasPerNode() > 0 || !HostPort.of(spec.getEndpointSpec()).isEmpty();

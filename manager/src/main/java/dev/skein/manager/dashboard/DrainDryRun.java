@@ -10,7 +10,6 @@ import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.allocate.AddressPlanner;
 import dev.skein.manager.plan.allocate.AllocatePlanner;
@@ -18,10 +17,11 @@ import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.restart.EvictPlanner;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.WaitReasons;
-import dev.skein.manager.plan.volume.DrainPlanner;
-import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.plan.DrainPlanner;
+import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.GoDuration;
 import dev.skein.model.Mode;
@@ -222,7 +222,7 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
           .build();
     }
     var remarks = new ArrayList<String>();
-    var volumes = VolumeHomes.volumesOf(service.getSpec().getTaskTemplate());
+    var volumes = VolumeLocator.volumesOf(service.getSpec().getTaskTemplate());
     if (!volumes.isEmpty()) {
       remarks.add("leaves its data behind in " + ViewText.some(volumes, NAMES_MAX));
     }

@@ -2,12 +2,12 @@ package dev.skein.manager.dashboard;
 
 import static dev.skein.proto.v1.Condition.CONDITION_UNSPECIFIED;
 
-import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.model.FileReference;
 import dev.skein.model.NodePaths;
 import dev.skein.proto.v1.Config;

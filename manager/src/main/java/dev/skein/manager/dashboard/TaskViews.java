@@ -2,10 +2,10 @@ package dev.skein.manager.dashboard;
 
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;

@@ -1,10 +1,10 @@
 package dev.skein.manager.query;
 
-import dev.skein.manager.fact.BackupStates;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.RepositoryHealth;
 import dev.skein.manager.fact.Updates;
+import dev.skein.manager.volume.state.BackupStates;
+import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;

@@ -1,13 +1,13 @@
 package dev.skein.manager.session;
 
 import dev.skein.manager.duty.LeaderDuty;
-import dev.skein.manager.fact.VolumeReferences;
 import dev.skein.manager.image.state.ServiceImages;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.dispatch.AgentStream;
 import dev.skein.manager.session.dispatch.DispatchLoop;
 import dev.skein.manager.session.dispatch.MeasurementListener;
 import dev.skein.manager.session.log.LogBroker;
+import dev.skein.manager.volume.state.VolumeReferences;
 import dev.skein.metrics.Metrics;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherGrpc;

@@ -1,9 +1,9 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Stacks;
-import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.NodePaths;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.DeployStackRequest;
@@ -101,13 +101,13 @@ final class Orphans {
       for (var claim : node.getVolumeClaimsList()) {
         if (service != null
             && claim.getService().equals(pruned)
-            && VolumeHomes.mounts(service, claim.getVolume())
+            && VolumeLocator.mounts(service, claim.getVolume())
             && !mounted.contains(claim.getVolume())) {
           warnings.add(
               "service %s: its data stays in the %s, which no service of the file mounts"
                   .formatted(
                       pruned,
-                      new VolumeHomes.Home(node, claim).describe(state, claim.getSlots(0))));
+                      new VolumeLocator.Home(node, claim).describe(state, claim.getSlots(0))));
         }
       }
     }
@@ -124,7 +124,7 @@ final class Orphans {
     var foreign = claims.filter(claim -> !claim.getService().startsWith(stack + "_")).toList();
     for (var spec : wanted) {
       var key = spec.getName().replaceFirst("^" + Pattern.quote(stack), "");
-      var volumes = VolumeHomes.volumesOf(spec.getTaskTemplate());
+      var volumes = VolumeLocator.volumesOf(spec.getTaskTemplate());
       foreign.stream()
           .filter(claim -> key.startsWith("_") && claim.getService().endsWith(key))
           .filter(claim -> !volumes.contains(claim.getVolume()))

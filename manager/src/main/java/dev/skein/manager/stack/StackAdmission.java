@@ -6,7 +6,7 @@ import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.fact.Stacks;
-import dev.skein.manager.plan.schedule.Sharers;
+import dev.skein.manager.plan.schedule.SharedVolumeAffinity;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.model.ImageName;
@@ -114,7 +114,7 @@ public final class StackAdmission {
     var rehearsal =
         rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
     rehearsal.answer().addAllWarnings(draft.warnings());
-    rehearsal.answer().addAllWarnings(new Sharers(state).warnings(name, definition));
+    rehearsal.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
     if (!DeployerRights.limits(principal)) {
       var specs = definition.getServicesList().stream().map(StackService::getSpec).toList();
       rehearsal.answer().addAllWarnings(Orphans.ofRenamedProject(state, name, specs));

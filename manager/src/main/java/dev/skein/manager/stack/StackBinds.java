@@ -1,11 +1,11 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.volume.VolumeQuestions;
+import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.model.Features;
 import dev.skein.model.ImageName;
 import dev.skein.model.Principals;
@@ -30,7 +30,7 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /// Asks the nodes about the volumes of a stack's relative binds, on the leader. Calls block.
-public record StackBinds(ClusterState state, VolumeQuestions questions) {
+public record StackBinds(ClusterState state, VolumeQueries questions) {
   /// This is enough to read the shipped files of a volume, and below the deadline of a call.
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 

@@ -2,12 +2,10 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Stacks;
-import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
@@ -15,6 +13,8 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Features;
 import dev.skein.model.NodePaths;
 import dev.skein.model.NodeStates;
@@ -178,7 +178,7 @@ final class StackRuns {
 
   /// Ties the run to the node of its data, and keeps it off nodes that can't attach a client to it.
   private static List<String> constraints(ClusterState state, ServiceSpec spec) throws Rejection {
-    var volumes = VolumeHomes.volumesOf(spec.getTaskTemplate());
+    var volumes = VolumeLocator.volumesOf(spec.getTaskTemplate());
     var deployed = state.serviceByName(spec.getName());
     var slot =
         deployed != null && deployed.getStopped() && deployed.getStoppedSlotsCount() > 0

@@ -7,9 +7,9 @@ import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
-import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
@@ -106,7 +106,7 @@ final class StopStart {
       var stopped = service.toBuilder().setStopped(true).clearUpdateStatus().clearStoppedSlots();
       tasks(service)
           .map(Task::getSlot)
-          .filter(slot -> slot > 0 && slot <= VolumeHomes.SLOT_MAX)
+          .filter(slot -> slot > 0 && slot <= VolumeLocator.SLOT_MAX)
           .distinct()
           .sorted()
           .forEach(stopped::addStoppedSlots);

@@ -3,7 +3,7 @@ package dev.skein.manager.dashboard;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.plan.volume.VmWorld;
+import dev.skein.manager.volume.plan.VmWorld;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;

@@ -3,10 +3,10 @@ package dev.skein.manager.query;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.volume.VolumeWorld;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UserRole;

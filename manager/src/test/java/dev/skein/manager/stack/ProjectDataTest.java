@@ -4,10 +4,10 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.MountSpec;

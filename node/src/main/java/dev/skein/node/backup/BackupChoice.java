@@ -1,11 +1,11 @@
 package dev.skein.node.backup;
 
 import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
-import dev.skein.manager.fact.Repositories;
+import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.state.ClusterState;
-import dev.skein.worker.restic.SwarmSnapshots.State;
+import dev.skein.worker.volume.restic.SwarmSnapshots.State;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.HashSet;

@@ -1,19 +1,19 @@
 package dev.skein.node.backup;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.manager.admission.VolumeBackupRules;
 import dev.skein.manager.duty.backup.BackupEdits;
 import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
-import dev.skein.manager.fact.Repositories;
-import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.SystemClock;
 import dev.skein.state.Backup;
-import dev.skein.worker.restic.SwarmSnapshots;
-import dev.skein.worker.restic.SwarmSnapshots.State;
+import dev.skein.worker.volume.restic.SwarmSnapshots;
+import dev.skein.worker.volume.restic.SwarmSnapshots.State;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,7 +52,7 @@ public final class RepositoryBackup {
       }
       try {
         progress.accept("opening " + repository.getSpec().getUrl());
-        snapshots.open(RepositoryAccesses.of(backup.state(), repository), true);
+        snapshots.open(RepositoryCredentials.of(backup.state(), repository), true);
         var swarm = Repositories.swarm(backup.state());
         var series = Retention.series(swarm, kind == Kind.MANUAL);
         var images = new ImageBackup(snapshots, series, sources, staging, progress);

@@ -2,10 +2,10 @@ package dev.skein.node.backup;
 
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.duty.backup.BackupEdits;
-import dev.skein.manager.fact.Repositories;
-import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.volume.backup.VolumeCoverage;
+import dev.skein.manager.volume.backup.BackupCoverage;
+import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.model.Times;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.SystemClock;
@@ -20,8 +20,8 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
-import dev.skein.worker.restic.SwarmSnapshots;
-import dev.skein.worker.restic.SwarmSnapshots.SavedImage;
+import dev.skein.worker.volume.restic.SwarmSnapshots;
+import dev.skein.worker.volume.restic.SwarmSnapshots.SavedImage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.security.SecureRandom;
@@ -101,7 +101,7 @@ public final class RepositoryRestore implements AutoCloseable {
     for (var name : Repositories.names(state).stream().filter(it -> !it.equals(own)).toList()) {
       say("opening the repository " + name);
       try (var other = new SwarmSnapshots(files.resticCache(), SystemClock.WALL, this::say)) {
-        other.open(RepositoryAccesses.of(state, name), false);
+        other.open(RepositoryCredentials.of(state, name), false);
         other.volumes().forEach(each -> others.add(each.toBuilder().setRepository(name).build()));
       } catch (IOException | Rejection e) {
         contents.setOnlyRepository(own);
@@ -114,7 +114,7 @@ public final class RepositoryRestore implements AutoCloseable {
       found.addAll(others);
     }
     found.sort(Comparator.comparing(VolumeSnapshot::getTime, Times::compare).reversed());
-    VolumeCoverage.describe(state, found, contents);
+    BackupCoverage.describe(state, found, contents);
   }
 
   /// Downloads and verifies the blobs that an earlier attempt has not left here.

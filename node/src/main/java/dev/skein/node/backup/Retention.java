@@ -2,8 +2,8 @@ package dev.skein.node.backup;
 
 import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
 import dev.skein.model.LetterCase;
-import dev.skein.worker.restic.SwarmSnapshots.SavedImage;
-import dev.skein.worker.restic.SwarmSnapshots.State;
+import dev.skein.worker.volume.restic.SwarmSnapshots.SavedImage;
+import dev.skein.worker.volume.restic.SwarmSnapshots.State;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

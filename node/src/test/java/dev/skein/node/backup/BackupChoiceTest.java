@@ -10,7 +10,7 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
-import dev.skein.worker.restic.SwarmSnapshots.State;
+import dev.skein.worker.volume.restic.SwarmSnapshots.State;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;

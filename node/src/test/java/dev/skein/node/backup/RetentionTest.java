@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
 import dev.skein.proto.v1.Image;
-import dev.skein.worker.restic.SwarmSnapshots.SavedImage;
-import dev.skein.worker.restic.SwarmSnapshots.State;
+import dev.skein.worker.volume.restic.SwarmSnapshots.SavedImage;
+import dev.skein.worker.volume.restic.SwarmSnapshots.State;
 import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;

@@ -16,8 +16,8 @@ import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeRequest;
-import dev.skein.worker.copy.RsyncCopier;
-import dev.skein.worker.site.Copier;
+import dev.skein.worker.volume.copy.RsyncCopier;
+import dev.skein.worker.volume.job.VolumeCopier;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -84,7 +84,7 @@ final class VolumeCopyTest {
   private Member target;
   private Path data;
   private Path staging;
-  private Copier.Serving serving;
+  private VolumeCopier.Serving serving;
 
   @BeforeEach
   void start() throws IOException {
@@ -445,7 +445,7 @@ final class VolumeCopyTest {
   private void assertHopeless(VolumeJobPhase phase, String reason) throws IOException {
     Files.createDirectories(staging.resolve("v"));
     assertThatThrownBy(() -> pull(phase))
-        .isInstanceOf(Copier.Hopeless.class)
+        .isInstanceOf(VolumeCopier.Hopeless.class)
         .hasMessageContaining(reason);
   }
 

@@ -25,7 +25,7 @@ import dev.skein.state.Commit;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
-import dev.skein.worker.site.Step;
+import dev.skein.worker.volume.job.JobStep;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -228,8 +228,8 @@ public final class SimulatedCluster {
   }
 
   /// Sometimes lets a fault hit a migration that has taken a step, around the time of its next one.
-  void aimAt(VolumeJob job, Step step, Duration next) {
-    if (!calm && chance.in(step == Step.AWAIT_GUEST ? 3 : step == Step.HAND_OVER ? 14 : 40)) {
+  void aimAt(VolumeJob job, JobStep step, Duration next) {
+    if (!calm && chance.in(step == JobStep.AWAIT_GUEST ? 3 : step == JobStep.HAND_OVER ? 14 : 40)) {
       time.after(next.plus(chance.millis(-20, 20)), () -> hit(job));
     }
   }

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.claim.ClaimPlanner;
 import dev.skein.manager.plan.loop.Planners;
-import dev.skein.manager.plan.volume.VolumeJobPlanner;
 import dev.skein.manager.stack.StackPlanner;
+import dev.skein.manager.volume.plan.ClaimPlanner;
+import dev.skein.manager.volume.plan.VolumeJobPlanner;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.VolumeJobPhase;

@@ -3,7 +3,7 @@ package dev.skein.system.sim;
 import static dev.skein.system.sim.CommitInvariants.require;
 
 import dev.skein.proto.v1.VolumeJob;
-import dev.skein.worker.site.Step;
+import dev.skein.worker.volume.job.JobStep;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.Map;
@@ -108,8 +108,8 @@ final class SimulatedDisk {
     return Objects.requireNonNull(staged.get(job.getId()));
   }
 
-  /// Does to one volume what `VolumeShelf` does for the step.
-  void take(Step step, VolumeJob job, String name) throws IOException {
+  /// Does to one volume what `VolumeStaging` does for the step.
+  void take(JobStep step, VolumeJob job, String name) throws IOException {
     var id = job.getId();
     var copy = volumes.get(name);
     var isSealed = isSealed(name, job);

@@ -8,11 +8,11 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.agent.task.TaskEvent;
-import dev.skein.worker.site.MigrationState;
-import dev.skein.worker.site.MigrationState.Action;
-import dev.skein.worker.site.MigrationState.Event;
-import dev.skein.worker.site.MigrationState.Stage;
-import dev.skein.worker.site.Step;
+import dev.skein.worker.volume.job.JobStep;
+import dev.skein.worker.volume.job.MigrationState;
+import dev.skein.worker.volume.job.MigrationState.Action;
+import dev.skein.worker.volume.job.MigrationState.Event;
+import dev.skein.worker.volume.job.MigrationState.Stage;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,18 +29,18 @@ import org.jspecify.annotations.Nullable;
 /// returns where that would block.
 final class SimulatedMigrator {
   /// The steps of a migration that [#take] performs.
-  static final Set<Step> STEPS =
+  static final Set<JobStep> STEPS =
       EnumSet.of(
-          Step.SERVE,
-          Step.STOP_SERVING,
-          Step.MIRROR,
-          Step.HAND_OVER,
-          Step.LEAVE,
-          Step.RECEIVE,
-          Step.AWAIT_GUEST,
-          Step.CONTINUE,
-          Step.MOVE_IN,
-          Step.UNDO);
+          JobStep.SERVE,
+          JobStep.STOP_SERVING,
+          JobStep.MIRROR,
+          JobStep.HAND_OVER,
+          JobStep.LEAVE,
+          JobStep.RECEIVE,
+          JobStep.AWAIT_GUEST,
+          JobStep.CONTINUE,
+          JobStep.MOVE_IN,
+          JobStep.UNDO);
 
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String RESTARTED = "the daemon has restarted";
@@ -222,7 +222,7 @@ final class SimulatedMigrator {
   // ---- Steps
 
   /// Returns false where the real step would block.
-  boolean take(Step step, VolumeOrder order, VolumeReport.Builder report) throws IOException {
+  boolean take(JobStep step, VolumeOrder order, VolumeReport.Builder report) throws IOException {
     var job = order.getJob();
     var id = job.getTaskId();
     switch (step) {
@@ -236,10 +236,10 @@ final class SimulatedMigrator {
       case MIRROR, HAND_OVER -> {
         var streams = departures.get(job.getId());
         var isTaken =
-            step == Step.MIRROR ? !streams.isBroken() && streams.mirror() : streams.handOver();
+            step == JobStep.MIRROR ? !streams.isBroken() && streams.mirror() : streams.handOver();
         if (streams.isBroken()) {
           streams.breakOff();
-          if (step == Step.HAND_OVER) {
+          if (step == JobStep.HAND_OVER) {
             learn(id, Event.INTERRUPTED, job.getId());
           }
           throw new IOException("the target does not answer");

@@ -1,9 +1,9 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Accelerator;

@@ -2,10 +2,10 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeJobs;
-import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.plan.VolumeJobRules;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.VolumeJob;

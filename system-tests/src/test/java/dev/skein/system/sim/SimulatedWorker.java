@@ -1,6 +1,6 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -57,7 +57,7 @@ final class SimulatedWorker {
   private int nextPort = 40_000;
 
   private @Nullable AgentCore agent;
-  private @Nullable SimulatedSite site;
+  private @Nullable SimulatedJobExecutor site;
   private long agentLife;
   private @Nullable SimulatedSession session;
   private @Nullable Duration heartbeat;
@@ -108,7 +108,7 @@ final class SimulatedWorker {
   }
 
   /// Returns the site of the agent that has started last.
-  SimulatedSite site() {
+  SimulatedJobExecutor site() {
     return Objects.requireNonNull(site);
   }
 
@@ -168,7 +168,7 @@ final class SimulatedWorker {
     }
     var starting = new AgentCore(meshOnDisk);
     agent = starting;
-    site = new SimulatedSite(this, cluster, time, chance);
+    site = new SimulatedJobExecutor(this, cluster, time, chance);
     agentLife++;
     heartbeat = null;
     alarm = Instant.MAX;
@@ -437,7 +437,7 @@ final class SimulatedWorker {
     switch (what) {
       case PREPARE -> pull(taskId, slowRegistry ? chance.between(1, 20) : 0);
       case START -> {
-        var names = VolumeHomes.volumesOf(task.spec());
+        var names = VolumeLocator.volumesOf(task.spec());
         if (names.stream().anyMatch(volumes::refuses)) {
           tell(taskId, new TaskEvent.StartFailed("a job has its volume"), chance.millis(1, 100));
           return;
@@ -489,7 +489,8 @@ final class SimulatedWorker {
   }
 
   private void takeOver(WorkerTask task) {
-    var event = migrator.takeOver(task.assignment().getTask(), VolumeHomes.volumesOf(task.spec()));
+    var event =
+        migrator.takeOver(task.assignment().getTask(), VolumeLocator.volumesOf(task.spec()));
     if (event == null) {
       run(task, TaskEffect.TAKE_OVER);
       return;

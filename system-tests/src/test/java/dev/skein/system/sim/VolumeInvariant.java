@@ -2,7 +2,7 @@ package dev.skein.system.sim;
 
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;

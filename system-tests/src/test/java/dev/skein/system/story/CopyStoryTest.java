@@ -188,7 +188,7 @@ final class CopyStoryTest {
 
   @Test
   @Order(7)
-  @ReleaseOnly(cheaper = {"VolumeShelfTest", "RestorePlanTest"})
+  @ReleaseOnly(cheaper = {"VolumeStagingTest", "RestorePlanTest"})
   void oneFileComesBackFromABackupAndTheOthersStay() throws Exception {
     cli.ok(words("service scale -d db=1"));
     Tasks.awaitRunning(manager, "db", 1);

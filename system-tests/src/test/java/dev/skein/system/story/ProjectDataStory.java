@@ -82,7 +82,7 @@ abstract class ProjectDataStory extends ContainerLabStory {
 
   @Test
   @Order(2)
-  @ReleaseOnly(cheaper = {"ProjectDataTest", "VolumeCensusTest"})
+  @ReleaseOnly(cheaper = {"ProjectDataTest", "VolumeInventoryTest"})
   void itOutlivesScalingPruningARestartAndAMove() throws Exception {
     var home = skein("service ps --filter desired-state=running --format {{.Node}} keep_db");
     skein("service scale keep_db=0");

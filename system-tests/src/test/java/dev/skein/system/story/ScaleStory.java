@@ -168,7 +168,7 @@ abstract class ScaleStory {
 
   @Test
   @Order(7)
-  @ReleaseOnly(cheaper = {"UsagePlanTest", "EmptyingTest", "SimulatedClusterTest"})
+  @ReleaseOnly(cheaper = {"UsagePlanTest", "NodeEvacuationTest", "SimulatedClusterTest"})
   void consolidationShowsWhichNodesCouldBeEmptiedAndEmptiesThem() throws Exception {
     assertThat(cli.ok("swarm", "consolidate", "--dry-run"))
         .contains("stays: ", "reserves neither CPU nor memory");

@@ -329,7 +329,7 @@ final class VolumeStoryTest {
   @Order(10)
   @ReleaseOnly(
       cheaper = {
-        "EmptyingTest",
+        "NodeEvacuationTest",
         "VolumeStoryTest#postgresMovesUnderWritesAndKeepsEveryAcknowledgedRow"
       })
   void aDrainTakesPostgresAlong() throws Exception {

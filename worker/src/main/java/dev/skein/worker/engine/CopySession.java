@@ -8,7 +8,7 @@ import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.local.Calls;
-import dev.skein.worker.volume.VolumeCopies;
+import dev.skein.worker.volume.store.VolumeFileAccess;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
@@ -38,7 +38,7 @@ final class CopySession extends InputStream implements Session {
   @Override
   public int carry(Calls.Sink<ExecOutput> sink) throws Exception {
     if (request.getTask().isEmpty()) {
-      new VolumeCopies(containers.runtime().volumes()).run(request, tree -> copy(tree, sink));
+      new VolumeFileAccess(containers.runtime().volumes()).run(request, tree -> copy(tree, sink));
     } else {
       new ContainerCopies(containers).inside(request.getTask(), (_, tree) -> copy(tree, sink));
     }

@@ -7,7 +7,7 @@ import dev.skein.worker.runtime.DockerSocket;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
-import dev.skein.worker.volume.VolumeCopies;
+import dev.skein.worker.volume.store.VolumeFileAccess;
 import io.grpc.BindableService;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -58,7 +58,7 @@ public final class NodeEngine {
   /// Reads the one-off containers of an earlier daemon.
   public void load() throws IOException {
     containers.load();
-    new VolumeCopies(containers.runtime().volumes()).sweep();
+    new VolumeFileAccess(containers.runtime().volumes()).sweep();
   }
 
   /// Begins to serve.

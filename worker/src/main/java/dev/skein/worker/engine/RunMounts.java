@@ -9,7 +9,7 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.TmpfsOptions;
 import dev.skein.worker.runtime.DockerSocket;
-import dev.skein.worker.volume.VolumeStore;
+import dev.skein.worker.volume.store.VolumeStore;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -9,7 +9,7 @@ import dev.skein.model.DurableFile;
 import dev.skein.model.UserText;
 import dev.skein.model.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.volume.DiskBase;
+import dev.skein.worker.volume.store.DiskBase;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

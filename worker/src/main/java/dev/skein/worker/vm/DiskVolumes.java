@@ -3,7 +3,7 @@ package dev.skein.worker.vm;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.volume.VolumeStore;
+import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

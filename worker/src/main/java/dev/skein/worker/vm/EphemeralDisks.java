@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.host.file.UntrustedFile;
 import dev.skein.worker.runtime.container.VmImages;
-import dev.skein.worker.volume.DiscardedDisks;
+import dev.skein.worker.volume.store.DiscardedDisks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

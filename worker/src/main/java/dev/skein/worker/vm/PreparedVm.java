@@ -14,7 +14,7 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.VmImages;
 import dev.skein.worker.runtime.process.ProcessRuntime;
-import dev.skein.worker.volume.DiskBase;
+import dev.skein.worker.volume.store.DiskBase;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

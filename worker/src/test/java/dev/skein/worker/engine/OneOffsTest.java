@@ -7,7 +7,7 @@ import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.worker.runtime.container.ContainerLab;
-import dev.skein.worker.volume.VolumeShelf;
+import dev.skein.worker.volume.store.VolumeStaging;
 import java.time.InstantSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -29,7 +29,7 @@ class OneOffsTest {
           .save(made.build());
 
       var job = VolumeJob.newBuilder().setId("j").addVolumes("db").build();
-      var shelf = new VolumeShelf(store, _ -> false, "boot", clock);
+      var shelf = new VolumeStaging(store, _ -> false, "boot", clock);
       shelf.seal(job);
       shelf.retire(VolumeOrder.newBuilder().setJob(job).setTargetName("w2").build());
 

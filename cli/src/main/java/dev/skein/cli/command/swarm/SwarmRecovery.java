@@ -7,7 +7,7 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.command.volume.LostVolumes;
+import dev.skein.cli.command.volume.LostVolumeRestore;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -105,7 +105,7 @@ final class SwarmRecovery {
     SwarmBackup.printRestored(
         context, client, self, Times.instant(contents.getState().getCreatedAt()).toString());
     await(READY_WITHIN, () -> unready(self));
-    var code = LostVolumes.restore(context, arguments, client, contents.getOnlyRepository());
+    var code = LostVolumeRestore.restore(context, arguments, client, contents.getOnlyRepository());
     if (code != ExitCode.SUCCESS || !isWhole) {
       throw new FailureException(
           """

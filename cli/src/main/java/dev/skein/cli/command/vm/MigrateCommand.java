@@ -3,7 +3,7 @@ package dev.skein.cli.command.vm;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.volume.JobProgress;
-import dev.skein.cli.command.volume.JobWords;
+import dev.skein.cli.command.volume.JobText;
 import dev.skein.cli.command.volume.MoveCommands;
 import dev.skein.cli.command.volume.VolumeBackupCommands;
 import dev.skein.cli.framework.Arguments;
@@ -65,7 +65,7 @@ public final class MigrateCommand {
     }
     var job = begun.getJobs(0);
     context.println(
-        "Would %s %s.".formatted(JobWords.migrates(job) ? "migrate" : "move", JobWords.move(job)));
+        "Would %s %s.".formatted(JobText.migrates(job) ? "migrate" : "move", JobText.move(job)));
     return ExitCode.SUCCESS;
   }
 

@@ -82,7 +82,7 @@ final class ClusterVolumeListing {
 
   private static String status(ClusterVolume volume, CommandContext context) {
     if (volume.hasRetired()) {
-      return "old copy, kept " + JobWords.until(volume.getRetired(), context.zone());
+      return "old copy, kept " + JobText.until(volume.getRetired(), context.zone());
     }
     var problem = volume.getBackupProblem();
     return Stream.of(volume.getStatus(), problem.isEmpty() ? "" : "backup " + problem)

@@ -73,7 +73,7 @@ public final class JobProgress {
           return ExitCode.UNKNOWN;
         }
         ended++;
-        code = progress.conclude(end, !JobWords.hasEnded(job)) ? code : ExitCode.FAILURE;
+        code = progress.conclude(end, !JobText.hasEnded(job)) ? code : ExitCode.FAILURE;
       }
       return code;
     } finally {
@@ -81,7 +81,7 @@ public final class JobProgress {
         context.printError(
             ("The %1$s continues. To follow it: skein volume jobs %2$s."
                     + " To cancel it: skein volume cancel %2$s")
-                .formatted(JobWords.title(left), Human.shortId(left.getJob().getId())));
+                .formatted(JobText.title(left), Human.shortId(left.getJob().getId())));
       }
       progress.client.close();
     }
@@ -103,24 +103,23 @@ public final class JobProgress {
     while (poller.next()) {
       var status = poller.answer();
       var answeredAt = poller.answeredAt();
-      if (!JobWords.hasEnded(status)) {
+      if (!JobText.hasEnded(status)) {
         busyAt = answeredAt;
-      } else if (JobWords.hasEnded(begun) || answeredAt - busyAt >= afterEnd(status)) {
+      } else if (JobText.hasEnded(begun) || answeredAt - busyAt >= afterEnd(status)) {
         lines.show(Map.of());
         break;
       }
-      var activity = JobWords.activity(status);
+      var activity = JobText.activity(status);
       if (!quiet
           && (context.terminal()
               || !activity.equals(shown)
               || answeredAt - shownAt > FIGURES_NANOS)) {
-        lines.show(
-            Map.of("", JobWords.volumes(status) + ": " + activity + JobWords.figures(status)));
+        lines.show(Map.of("", JobText.volumes(status) + ": " + activity + JobText.figures(status)));
         shown = activity;
         shownAt = answeredAt;
       }
     }
-    return JobWords.hasEnded(poller.answer()) ? poller.answer() : null;
+    return JobText.hasEnded(poller.answer()) ? poller.answer() : null;
   }
 
   /// In a local cluster, the next client finds another manager.
@@ -156,10 +155,10 @@ public final class JobProgress {
   private boolean conclude(VolumeJobStatus status, boolean watched) {
     var job = status.getJob();
     if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED) {
-      context.printError("The %s failed: %s".formatted(JobWords.title(status), job.getMessage()));
+      context.printError("The %s failed: %s".formatted(JobText.title(status), job.getMessage()));
       return false;
     }
-    JobWords.result(status, context.now()).forEach(this::say);
+    JobText.result(status, context.now()).forEach(this::say);
     if (watched && status.hasDowntime()) {
       var seconds = Times.duration(status.getDowntime()).toMillis() / 1e3;
       say(String.format(Locale.ROOT, "The tasks were down for %.1f s.", seconds));
@@ -189,7 +188,7 @@ public final class JobProgress {
       for (var volume : ClusterVolumeListing.list(client, job.getSourceNodeId()).getVolumesList()) {
         var old = volume.getRetired();
         if (old.getPath().contains(job.getId())) {
-          var until = JobWords.until(old, context.zone());
+          var until = JobText.until(old, context.zone());
           say(
               "The old copy stays in %s on %s %s."
                   .formatted(old.getPath(), volume.getNode(), until));

@@ -85,7 +85,7 @@ public final class MoveCommands {
       return JobProgress.follow(context, arguments, begun);
     }
     begun.getWarningsList().forEach(context::warn);
-    context.println("Would move %s.".formatted(JobWords.move(begun.getJobs(0))));
+    context.println("Would move %s.".formatted(JobText.move(begun.getJobs(0))));
     return ExitCode.SUCCESS;
   }
 
@@ -116,7 +116,7 @@ public final class MoveCommands {
         new Listing<VolumeJobStatus>("ID")
             .column("ID", each -> Human.id(each.getJob().getId(), full))
             .column("Type", each -> Human.word(each.getJob().getType()))
-            .column("Volumes", each -> JobWords.volumes(each).replace(", ", ","))
+            .column("Volumes", each -> JobText.volumes(each).replace(", ", ","))
             .column("From", VolumeJobStatus::getSource)
             .column("To", VolumeJobStatus::getTarget)
             .column("Phase", each -> Human.word(each.getJob().getPhase()))
@@ -126,9 +126,9 @@ public final class MoveCommands {
   }
 
   private static String message(VolumeJobStatus status) {
-    return JobWords.hasEnded(status)
+    return JobText.hasEnded(status)
         ? status.getJob().getMessage()
-        : JobWords.activity(status) + JobWords.figures(status);
+        : JobText.activity(status) + JobText.figures(status);
   }
 
   static Leaf cancel() {

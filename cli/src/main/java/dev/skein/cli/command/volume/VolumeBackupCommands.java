@@ -236,7 +236,7 @@ public final class VolumeBackupCommands {
           "%s %s%s on %s from snapshot %.8s of %s, which is %s old (consistency: %s)."
               .formatted(
                   isPlan ? "Would restore" : "Restoring",
-                  JobWords.restored(job, snapshot),
+                  JobText.restored(job, snapshot),
                   job.getClaimsCount() == 0 || snapshot.getReplicasCount() == 0
                       ? ""
                       : " of " + String.join(", ", snapshot.getReplicasList()),

@@ -2,10 +2,10 @@ package dev.skein.manager.access.write;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.Repositories;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.ImageName;

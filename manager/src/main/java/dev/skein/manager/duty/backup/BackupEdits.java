@@ -1,8 +1,8 @@
 package dev.skein.manager.duty.backup;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
@@ -40,7 +40,7 @@ public final class BackupEdits {
   public static Backup reaching(Backup backup, RepositoryAccess found, IdSource ids)
       throws IOException, Rejection {
     var given = found.getRepository();
-    var stored = RepositoryAccesses.of(backup.state(), given.getSpec().getName());
+    var stored = RepositoryCredentials.of(backup.state(), given.getSpec().getName());
     var repository = stored.getRepository().toBuilder().setResticId(given.getResticId());
     var spec = repository.getSpecBuilder();
     spec.setUrl(given.getSpec().getUrl()).setTrust(given.getSpec().getTrust());

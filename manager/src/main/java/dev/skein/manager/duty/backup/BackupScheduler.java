@@ -1,7 +1,7 @@
 package dev.skein.manager.duty.backup;
 
 import dev.skein.manager.duty.ThreadDuty;
-import dev.skein.manager.fact.ClaimHolders;
+import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;

@@ -1,10 +1,10 @@
 package dev.skein.manager.duty.backup;
 
-import dev.skein.manager.fact.ClaimHolders;
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Features;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;

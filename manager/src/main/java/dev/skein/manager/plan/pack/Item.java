@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.pack;
 
-import dev.skein.manager.fact.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.proto.v1.Task;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -4,14 +4,14 @@ import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Updates;
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeHomes;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.plan.schedule.Requirements;
-import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
@@ -192,7 +192,7 @@ final class Survey {
     if (task.getGenericResourcesCount() > 0) {
       return name + " has generic resources of this node";
     }
-    if (query.getKeepVolumes() && VolumeHomes.binds(state, service)) {
+    if (query.getKeepVolumes() && VolumeLocator.binds(state, service)) {
       return name + " has its volume data on this node";
     }
     return TaskStates.isRunning(task) && Lineage.of(state, Slot.of(task)).filling().size() == 1
@@ -200,7 +200,7 @@ final class Survey {
         : name + " does not run, or is being replaced";
   }
 
-  private void expect(Service service, int slot, Load load, VolumeHomes.@Nullable Home home) {
+  private void expect(Service service, int slot, Load load, VolumeLocator.@Nullable Home home) {
     var spec = service.getSpec();
     var task =
         Task.newBuilder()
@@ -245,7 +245,7 @@ final class Survey {
               .filter(task -> replicas.containsKey(task.getId()))
               .filter(
                   task ->
-                      VolumeHomes.binds(
+                      VolumeLocator.binds(
                           state, Objects.requireNonNull(state.service(task.getServiceId()))))
               .map(task -> replicas.remove(task.getId()))
               .sorted(Comparator.comparing(member -> member.name))

@@ -1,11 +1,11 @@
 package dev.skein.manager.plan.pack;
 
-import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.plan.schedule.Refusal;
-import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;

@@ -1,8 +1,8 @@
 package dev.skein.manager.plan.pack;
 
-import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.plan.rearrange.Movable;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Amounts;
 import dev.skein.proto.v1.Cluster;

@@ -4,14 +4,14 @@ import com.google.protobuf.Timestamp;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Updates;
-import dev.skein.manager.fact.VolumeHomes;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -109,7 +109,8 @@ final class Progress {
     } else if (last != null
         && last.getId().equals(move.getTaskId())
         && Movable.isMovable(last, state)
-        && !VolumeHomes.binds(state, Objects.requireNonNull(state.service(last.getServiceId())))) {
+        && !VolumeLocator.binds(
+            state, Objects.requireNonNull(state.service(last.getServiceId())))) {
       toDo.add(move);
     }
     return null;

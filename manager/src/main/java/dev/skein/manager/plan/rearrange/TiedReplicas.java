@@ -1,10 +1,10 @@
 package dev.skein.manager.plan.rearrange;
 
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeHomes;
-import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
@@ -41,7 +41,7 @@ public final class TiedReplicas {
   /// Null if the task is not tied to its node.
   private @Nullable VolumeGroup groupOf(Task task) {
     var service = state.service(task.getServiceId());
-    return service == null || !VolumeHomes.binds(state, service)
+    return service == null || !VolumeLocator.binds(state, service)
         ? null
         : groups.computeIfAbsent(task.getId(), _ -> VolumeGroup.of(state, task));
   }
@@ -54,7 +54,7 @@ public final class TiedReplicas {
     var name = Movable.name(state, task.getServiceId(), task.getSlot());
     if (!isAllowed) {
       var service = state.service(task.getServiceId());
-      return service != null && VolumeHomes.binds(state, service)
+      return service != null && VolumeLocator.binds(state, service)
           ? name + " has its volume data on this node"
           : null;
     }

@@ -1,10 +1,10 @@
 package dev.skein.manager.plan.rearrange;
 
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeJobs;
-import dev.skein.manager.plan.volume.DrainPlanner;
-import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.plan.DrainPlanner;
+import dev.skein.manager.volume.plan.VolumeJobRules;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Rearrangement;
 import dev.skein.proto.v1.Task;

@@ -5,8 +5,6 @@ import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.VolumeHomes;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
@@ -16,6 +14,8 @@ import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodeStates;
@@ -164,7 +164,7 @@ public final class EvictPlanner implements Planner {
     private boolean awaitsItsVolumes(Task task, Node node, ServiceRevisions service) {
       return VolumeJobs.keepsReplicas(state, node, now)
           && task.getSlot() > 0
-          && VolumeHomes.binds(state, service.service());
+          && VolumeLocator.binds(state, service.service());
     }
 
     private boolean migrates(Task task, Node node) {

@@ -4,13 +4,13 @@ import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Stacks;
-import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.Joiners;
 import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.SharedNamespaces;
 import dev.skein.model.TaskStates;
@@ -100,7 +100,7 @@ public final class JoinerPlanner implements Planner {
     var owner = Stacks.sibling(state, service.getSpec(), name);
     if (owner == null
         || !Defaults.isReplicated(owner.getSpec())
-        || VolumeHomes.binds(state, owner)) {
+        || VolumeLocator.binds(state, owner)) {
       return;
     }
     var suitable = Joiners.suitable(state, service, joiner.getSlot());

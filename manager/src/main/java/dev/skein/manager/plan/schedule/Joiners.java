@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 /// Places the tasks that join namespaces beside their owners, and the owners where their joiners
 /// can follow. Pure.
 public final class Joiners {
-  /// Begins the name of the volume that stands for an owner's namespaces among [Sharers].
+  /// Begins the name of the volume that stands for an owner's namespaces among
+  /// [SharedVolumeAffinity].
   static final String NAMESPACES = "namespaces of ";
 
   /// Where a joiner's task can start.
@@ -140,7 +141,8 @@ public final class Joiners {
         .toList();
   }
 
-  /// The specs as [Sharers] needs them: an owner and its joiners write to a common volume.
+  /// The specs as [SharedVolumeAffinity] needs them: an owner and its joiners write to a common
+  /// volume.
   static List<ServiceSpec> asSharers(Collection<ServiceSpec> specs) {
     var joined =
         specs.stream()
@@ -167,10 +169,11 @@ public final class Joiners {
   }
 
   /// The nodes on which the services linked with an owner can run too; null if none is linked. This
-  /// serves the services that [Sharers] does not tie, such as those with several replicas.
+  /// serves the services that [SharedVolumeAffinity] does not tie, such as those with several
+  /// replicas.
   ///
   /// @param specs of the owner's stack
-  static Sharers.@Nullable Choice nodesFor(
+  static SharedVolumeAffinity.@Nullable Choice nodesFor(
       ClusterState state, Service owner, int slot, Collection<ServiceSpec> specs) {
     var linked = SharedNamespaces.linked(owner.getSpec(), specs);
     var nodes = new ArrayList<>(state.nodes().values());
@@ -179,7 +182,7 @@ public final class Joiners {
     }
     return linked.isEmpty()
         ? null
-        : new Sharers.Choice(
+        : new SharedVolumeAffinity.Choice(
             nodes.stream().map(Node::getId).collect(Collectors.toSet()),
             false,
             "no node suits both it and the services that share its namespaces");

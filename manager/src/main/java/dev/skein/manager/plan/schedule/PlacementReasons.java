@@ -25,12 +25,12 @@ public final class PlacementReasons {
   public static final int NODES_MAX = 100;
 
   private final ClusterState state;
-  private final Sharers sharers;
+  private final SharedVolumeAffinity affinity;
   private final Occupancy occupancy = new Occupancy();
 
   public PlacementReasons(ClusterState state) {
     this.state = state;
-    this.sharers = new Sharers(state);
+    this.affinity = new SharedVolumeAffinity(state);
     occupancy.moveTo(state, Dirty.everythingIn(state));
   }
 
@@ -41,12 +41,12 @@ public final class PlacementReasons {
     var refusals = new ArrayList<NodeRefusal>();
     var home = requirements.homes(state, task.getServiceId()).get(task.getSlot());
     var service = state.service(task.getServiceId());
-    if (new VolumeHolds(state).reason(task, "") != null
+    if (new VolumeJobBlocks(state).reason(task, "") != null
         || (service != null && !SharedNamespaces.owners(service.getSpec()).isEmpty())) {
       // No node would do, and the task's own status says why.
       return refusals;
     }
-    var shared = home == null ? sharers.choice(task, occupancy) : null;
+    var shared = home == null ? affinity.choice(task, occupancy) : null;
     for (var node : candidates(task)) {
       var refusal =
           home != null && !home.node().getId().equals(node.getId())

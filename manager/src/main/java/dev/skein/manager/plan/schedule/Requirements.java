@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.FoundVolumes;
-import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.volume.state.UnclaimedVolumes;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
@@ -109,19 +109,19 @@ public record Requirements(
   }
 
   /// The nodes to which a service's replicas must return, by slot.
-  public Map<Integer, VolumeHomes.Home> homes(ClusterState state, String serviceId) {
+  public Map<Integer, VolumeLocator.Home> homes(ClusterState state, String serviceId) {
     var service = state.service(serviceId);
     return service == null ? Map.of() : data(state, service).homes();
   }
 
   /// Where the data of a service's replicas is. The service need not exist.
-  public FoundVolumes data(ClusterState state, Service service) {
-    return new FoundVolumes(state, service, task, this::constraintsHold);
+  public UnclaimedVolumes data(ClusterState state, Service service) {
+    return new UnclaimedVolumes(state, service, task, this::constraintsHold);
   }
 
   /// The named volumes that tie a replica to its node.
   List<String> volumes() {
-    return VolumeHomes.volumesOf(task);
+    return VolumeLocator.volumesOf(task);
   }
 
   /// The first constraint that the node violates, as written; "" for none.

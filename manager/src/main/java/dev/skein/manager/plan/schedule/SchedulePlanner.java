@@ -1,18 +1,18 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.BackupStates;
-import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Updates;
-import dev.skein.manager.fact.VolumeHomes;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.FairShare;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.volume.state.BackupStates;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodePaths;
@@ -119,16 +119,16 @@ public final class SchedulePlanner implements Planner {
     private final Plan.Builder plan = Plan.builder();
     private final List<Task> placements = new ArrayList<>();
     private final FairShare shares;
-    private final Sharers sharers;
-    private final VolumeHolds holds;
+    private final SharedVolumeAffinity affinity;
+    private final VolumeJobBlocks holds;
     private final TaskStatus assignedStatus;
 
     Round(ClusterState state, Instant now, int groups) {
       this.state = state;
       this.now = now;
       this.shares = new FairShare(PLACED_PER_ROUND, groups);
-      this.sharers = new Sharers(state);
-      this.holds = new VolumeHolds(state);
+      this.affinity = new SharedVolumeAffinity(state);
+      this.holds = new VolumeJobBlocks(state);
       this.assignedStatus =
           TaskFactory.status(TaskState.TASK_STATE_ASSIGNED, "scheduler assigned task to node", now)
               .build();
@@ -150,7 +150,7 @@ public final class SchedulePlanner implements Planner {
         // First, so that other replicas do not take their room.
         occupancy
             .tasks(group)
-            .takeWhile(task -> task.getSlot() <= VolumeHomes.SLOT_MAX)
+            .takeWhile(task -> task.getSlot() <= VolumeLocator.SLOT_MAX)
             .forEach(task -> placeAtHome(task, homes.get(task.getSlot())));
       }
       var returned = service == null ? Set.<String>of() : returnToVolumes(group, service, homes);
@@ -181,7 +181,7 @@ public final class SchedulePlanner implements Planner {
 
     /// Places tasks beside the owners of their namespaces; false if the group joins none.
     private boolean placeJoiners(
-        Service service, NodeUse.Group group, Map<Integer, VolumeHomes.Home> homes) {
+        Service service, NodeUse.Group group, Map<Integer, VolumeLocator.Home> homes) {
       var names =
           Revisions.template(service, group.specVersion()).getContainerSpec().getNamespaceOwners();
       if (SharedNamespaces.owners(names).isEmpty()) {
@@ -209,16 +209,16 @@ public final class SchedulePlanner implements Planner {
     ///
     /// @return the ids of the tasks that are placed, or that wait for their predecessors' room
     private Set<String> returnToVolumes(
-        NodeUse.Group group, Service service, Map<Integer, VolumeHomes.Home> homes) {
+        NodeUse.Group group, Service service, Map<Integer, VolumeLocator.Home> homes) {
       var requirements = occupancy.requirementsOf(group, state);
-      if (requirements.volumes().isEmpty() && !VolumeHomes.handsOn(state, service)) {
+      if (requirements.volumes().isEmpty() && !VolumeLocator.handsOn(state, service)) {
         return Set.of();
       }
       var data = requirements.data(state, service);
       var returned = new HashSet<String>();
       occupancy
           .tasks(group)
-          .takeWhile(task -> task.getSlot() <= VolumeHomes.SLOT_MAX)
+          .takeWhile(task -> task.getSlot() <= VolumeLocator.SLOT_MAX)
           .filter(task -> task.getSlot() > 0 && !homes.containsKey(task.getSlot()))
           .filter(task -> task.getNodeId().isEmpty() && task.getMovedFrom().isEmpty())
           .filter(task -> task.getRestartStreak() < RETURNS_MAX)
@@ -230,7 +230,7 @@ public final class SchedulePlanner implements Planner {
     private boolean returnsTo(Node node, Task task) {
       var group = Occupancy.group(task);
       var requirements = occupancy.requirementsOf(group, state);
-      var shared = sharers.choice(group, occupancy);
+      var shared = affinity.choice(group, occupancy);
       if (requirements.refusalOf(node) != null
           || (shared != null && shared.excludes(node))
           || holds.reason(task, "") != null
@@ -259,7 +259,7 @@ public final class SchedulePlanner implements Planner {
       return reason != null;
     }
 
-    private void placeAtHome(Task task, VolumeHomes.@Nullable Home home) {
+    private void placeAtHome(Task task, VolumeLocator.@Nullable Home home) {
       if (home == null || isHeld(task, home.node().getId())) {
         return;
       }
@@ -350,7 +350,7 @@ public final class SchedulePlanner implements Planner {
       if (order == null || !order.isOf(state.nodes())) {
         order = new NodeOrder(state.nodes(), occupancy);
       }
-      var unheld = sharers.choice(first, occupancy);
+      var unheld = affinity.choice(first, occupancy);
       var shared = holds.narrowed(unheld, mayUse);
       var nodes = new SpreadTree(group, state, occupancy, order, shared, now);
       // The first task of sharers decides where the others go.

@@ -23,7 +23,7 @@ final class SpreadTree {
   private final NodeUse.Group group;
   private final Requirements requirements;
   private final Occupancy occupancy;
-  private final Sharers.@Nullable Choice shared;
+  private final SharedVolumeAffinity.@Nullable Choice shared;
   private final Instant now;
   private final List<String> labels;
   private final boolean packs;
@@ -51,7 +51,7 @@ final class SpreadTree {
       ClusterState state,
       Occupancy occupancy,
       NodeOrder order,
-      Sharers.@Nullable Choice shared,
+      SharedVolumeAffinity.@Nullable Choice shared,
       Instant now) {
     this.shared = shared;
     this.group = group;

@@ -1,11 +1,9 @@
 package dev.skein.manager.query.explain;
 
-import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.reconcile.NodeSlots;
 import dev.skein.manager.plan.schedule.Requirements;
@@ -13,6 +11,8 @@ import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;

@@ -7,11 +7,11 @@ import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Updates;
-import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.reconcile.NodeSlots;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.ExplainServiceResponse;
@@ -203,7 +203,7 @@ public final class ServiceExplanation {
 
   /// Says where a replica has left an anonymous volume with data, for example while it roamed.
   private void addFormerData() {
-    if (!withRefusals || !VolumeHomes.handsOn(state, service)) {
+    if (!withRefusals || !VolumeLocator.handsOn(state, service)) {
       return;
     }
     var name = service.getSpec().getName();

@@ -6,6 +6,7 @@ import dev.skein.manager.route.session.RoutingFeed;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkFeed;
+import dev.skein.manager.volume.session.VolumeFeed;
 import dev.skein.model.Defaults;
 import dev.skein.model.Roots;
 import dev.skein.model.Times;

@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.feed.Intake;
 import dev.skein.manager.vm.session.VmReportSanitizer;
+import dev.skein.manager.volume.session.VolumeReportSanitizer;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Capability;
@@ -80,7 +81,7 @@ record NodeIntake(Intake intake) {
       taken.setVm(VmReportSanitizer.support(intake, told.getVm()));
     }
     if (told.hasVolumes()) {
-      taken.setVolumes(VolumeIntake.names(told.getVolumes()));
+      taken.setVolumes(VolumeReportSanitizer.names(told.getVolumes()));
     }
     taken.addAllKeptDisks(VmReportSanitizer.disks(intake, told.getKeptDisksList()));
     networks(told, taken);

@@ -1,9 +1,9 @@
 package dev.skein.manager.session.feed;
 
 import dev.skein.manager.fact.TaskTemplates;
-import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
@@ -77,7 +77,7 @@ public final class Assignment {
   private static AssignedTask.Builder withReplica(ClusterState state, Task task) {
     var assigned = AssignedTask.newBuilder().setTask(task);
     var service = state.service(task.getServiceId());
-    return service != null && VolumeHomes.handsOn(state, service)
+    return service != null && VolumeLocator.handsOn(state, service)
         ? assigned.setReplica(service.getSpec().getName() + "." + task.getSlot())
         : assigned;
   }

@@ -1,15 +1,15 @@
 package dev.skein.manager.vm.admission;
 
-import dev.skein.manager.admission.VolumeWarnings;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.rearrange.Rearrangements;
 import dev.skein.manager.plan.reconcile.ReconcilePlanner;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.admission.VolumeWarnings;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Features;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Change;

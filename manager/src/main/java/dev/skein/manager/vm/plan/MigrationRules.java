@@ -4,10 +4,10 @@ import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Features;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
@@ -105,7 +105,7 @@ public final class MigrationRules {
     if (spec.getVm().getArgumentsCount() > 0) {
       return "it has further arguments of QEMU, whose effect Skein does not know";
     }
-    var local = VolumeHomes.volumesOf(spec);
+    var local = VolumeLocator.volumesOf(spec);
     for (var mount : spec.getContainerSpec().getMountsList()) {
       if (!local.contains(mount.getSource())) {
         return "its disk %s is no named volume of its node, or has driver options"

@@ -1,9 +1,9 @@
 package dev.skein.manager.vm.plan;
 
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;

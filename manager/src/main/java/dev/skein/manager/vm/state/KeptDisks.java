@@ -1,9 +1,9 @@
 package dev.skein.manager.vm.state;
 
-import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Features;
 import dev.skein.model.ImageName;
 import dev.skein.model.TaskStates;
@@ -104,7 +104,7 @@ public final class KeptDisks {
     }
     for (var task : state.tasksOfService(service.getId())) {
       var slot = task.getSlot();
-      if (slot > 0 && slot <= VolumeHomes.SLOT_MAX && isUnkept(service, task)) {
+      if (slot > 0 && slot <= VolumeLocator.SLOT_MAX && isUnkept(service, task)) {
         var holders = holders(state, service, slot).stream().map(Node::getId).toList();
         homes.put(
             slot,

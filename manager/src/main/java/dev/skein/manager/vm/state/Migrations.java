@@ -1,7 +1,7 @@
 package dev.skein.manager.vm.state;
 
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Task;

@@ -1,11 +1,11 @@
 package dev.skein.manager.volume.backup;
 
 import dev.skein.manager.duty.ThreadDuty;
-import dev.skein.manager.fact.RepositoryAccesses;
-import dev.skein.manager.fact.RepositoryHealth;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.volume.VolumeQuestions;
+import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.VolumeQuestion;
@@ -28,15 +28,15 @@ public final class RepositoryChecker extends ThreadDuty {
   private static final Duration PATIENCE = Duration.ofHours(1);
 
   private final ClusterStore store;
-  private final RepositoryVisits visits;
+  private final RemoteRepository visits;
   private final InstantSource clock;
 
   /// @param nodeId this manager's
   public RepositoryChecker(
-      ClusterStore store, VolumeQuestions questions, String nodeId, InstantSource clock) {
+      ClusterStore store, VolumeQueries questions, String nodeId, InstantSource clock) {
     super("repository-checker");
     this.store = store;
-    this.visits = new RepositoryVisits(questions, nodeId);
+    this.visits = new RemoteRepository(questions, nodeId);
     this.clock = clock;
   }
 
@@ -60,7 +60,8 @@ public final class RepositoryChecker extends ThreadDuty {
     var state = store.state();
     var error = "";
     try {
-      var question = VolumeQuestion.newBuilder().setCheck(RepositoryAccesses.of(state, repository));
+      var question =
+          VolumeQuestion.newBuilder().setCheck(RepositoryCredentials.of(state, repository));
       var _ = visits.questions().ask(visits.nodes(state).getFirst(), question, PATIENCE);
     } catch (Rejection failed) {
       error = failed.getMessage();

@@ -3,15 +3,15 @@ package dev.skein.manager.volume.backup;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.fact.BackupStates;
-import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.VolumeGroup;
-import dev.skein.manager.fact.VolumeJobs;
-import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.volume.VolumeQuestions.Inventories;
+import dev.skein.manager.volume.plan.VolumeJobRules;
+import dev.skein.manager.volume.session.VolumeQueries.Inventories;
+import dev.skein.manager.volume.state.BackupStates;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Mounts;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
@@ -55,7 +55,7 @@ final class RestorePlan {
 
   private final ClusterState state;
   private final RestoreVolumeRequest request;
-  private final Snapshots snapshots;
+  private final SnapshotSelector snapshots;
   private final Inventories inventories;
   private final Supplier<String> ids;
   private final VolumeJobRules rules;
@@ -72,7 +72,7 @@ final class RestorePlan {
       throws Rejection {
     this.state = state;
     this.request = request;
-    this.snapshots = new Snapshots(state, found);
+    this.snapshots = new SnapshotSelector(state, found);
     this.inventories = inventories;
     this.ids = ids;
     this.now = now;
@@ -96,7 +96,7 @@ final class RestorePlan {
     if (isLost && !(request.getSnapshot() + request.getAs()).isEmpty()) {
       throw invalid("--snapshot and --as are for one volume: give its name");
     }
-    var _ = RestoredPaths.of(request);
+    var _ = RestorePathRules.of(request);
     if (!request.getAs().isEmpty() && !Mounts.isName(request.getAs())) {
       throw invalid(
           "invalid volume name '%s': use 1 to 255 of a-z, A-Z, 0-9, '-', '_' and '.', with a letter"
@@ -346,8 +346,8 @@ final class RestorePlan {
     var draft = VolumeJob.newBuilder().setId(ids.get()).setType(RESTORE);
     draft.setTargetNodeId(target.getId()).addAllVolumes(names).addAllSnapshots(chosen);
     if (request.getPathsCount() > 0) {
-      RestoredPaths.checkTarget(request, target, has(target, names));
-      draft.addAllPaths(RestoredPaths.of(request));
+      RestorePathRules.checkTarget(request, target, has(target, names));
+      draft.addAllPaths(RestorePathRules.of(request));
     }
     draft.getBackupBuilder().setRepository(chosen.getFirst().getRepository());
     if (!VolumeJobs.isLost(state, group.nodeId())) {

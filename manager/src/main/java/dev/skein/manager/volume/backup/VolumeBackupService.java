@@ -1,19 +1,19 @@
 package dev.skein.manager.volume.backup;
 
 import dev.skein.manager.admission.Mutations;
-import dev.skein.manager.admission.VolumeBackupRules;
-import dev.skein.manager.fact.BackupStates;
-import dev.skein.manager.fact.RepositoryAccesses;
-import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.plan.volume.BackupPlanner;
-import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.volume.VolumeQuestions;
-import dev.skein.manager.volume.JobStatuses;
-import dev.skein.manager.volume.VolumeFinder;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.plan.BackupPlanner;
+import dev.skein.manager.volume.plan.VolumeJobRules;
+import dev.skein.manager.volume.service.VolumeFinder;
+import dev.skein.manager.volume.service.VolumeJobViews;
+import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.manager.volume.state.BackupStates;
+import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.BackupVolumeRequest;
@@ -56,8 +56,8 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
 
   private final ClusterStore store;
   private final Mutations mutations;
-  private final VolumeQuestions questions;
-  private final RepositoryVisits visits;
+  private final VolumeQueries questions;
+  private final RemoteRepository visits;
   private final RepositoryChecker checker;
   private final IdSource ids;
   private final InstantSource clock;
@@ -66,14 +66,14 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   public VolumeBackupService(
       ClusterStore store,
       Mutations mutations,
-      VolumeQuestions questions,
+      VolumeQueries questions,
       String nodeId,
       IdSource ids,
       InstantSource clock) {
     this.store = store;
     this.mutations = mutations;
     this.questions = questions;
-    this.visits = new RepositoryVisits(questions, nodeId);
+    this.visits = new RemoteRepository(questions, nodeId);
     this.checker = new RepositoryChecker(store, questions, nodeId, clock);
     this.ids = ids;
     this.clock = clock;
@@ -100,7 +100,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     }
     var done = mutations.commit(saving(request.getRef(), asked));
     var saved = SavedRepository.newBuilder().setId(done.admitted().id()).setIndex(done.index());
-    if (RepositoryVisits.isDirectory(repository)) {
+    if (RemoteRepository.isDirectory(repository)) {
       saved.addWarnings(
           "a directory must be a file system that all nodes share, such as NFS. On a node's own"
               + " disk, other nodes can't use it, and the backups are lost with that node");
@@ -154,12 +154,12 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
                 "%s: choose a repository with --repository", found.getWarnings(0));
           }
           var snapshot =
-              new Snapshots(state, found.getSnapshotsList())
+              new SnapshotSelector(state, found.getSnapshotsList())
                   .named(request.getName(), request.getSnapshot());
           var question = VolumeQuestion.newBuilder();
           question
               .getForgetBuilder()
-              .setRepository(RepositoryAccesses.of(state, snapshot.getRepository()))
+              .setRepository(RepositoryCredentials.of(state, snapshot.getRepository()))
               .setSnapshot(snapshot.getId());
           var _ = questions.ask(visits.nodes(state).getFirst(), question, Duration.ofMinutes(3));
           return snapshot;
@@ -251,13 +251,13 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   private final class Restore implements Mutation.WithRules {
     private final RestoreVolumeRequest request;
     private final List<VolumeSnapshot> snapshots;
-    private final VolumeQuestions.Inventories inventories;
+    private final VolumeQueries.Inventories inventories;
     private volatile List<String> problems = List.of();
 
     Restore(
         RestoreVolumeRequest request,
         List<VolumeSnapshot> snapshots,
-        VolumeQuestions.Inventories inventories) {
+        VolumeQueries.Inventories inventories) {
       this.request = request;
       this.snapshots = snapshots;
       this.inventories = inventories;
@@ -284,7 +284,8 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     var list = VolumeJobList.newBuilder().addAllWarnings(admitted.warnings());
     admitted.changes().stream()
         .filter(Change::hasCreate)
-        .forEach(change -> list.addJobs(JobStatuses.of(state, change.getCreate().getVolumeJob())));
+        .forEach(
+            change -> list.addJobs(VolumeJobViews.of(state, change.getCreate().getVolumeJob())));
     return list;
   }
 

@@ -10,8 +10,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.volume.VmWorld;
-import dev.skein.manager.plan.volume.VolumeWorld;
+import dev.skein.manager.volume.plan.VmWorld;
+import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.GenericResource;

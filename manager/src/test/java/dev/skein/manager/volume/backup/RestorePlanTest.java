@@ -1,15 +1,15 @@
 package dev.skein.manager.volume.backup;
 
-import static dev.skein.manager.plan.volume.VolumeWorld.stateful;
+import static dev.skein.manager.volume.plan.VolumeWorld.stateful;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
-import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.volume.BackupPlanner;
-import dev.skein.manager.plan.volume.VolumeWorld;
-import dev.skein.manager.session.volume.VolumeQuestions.Inventories;
+import dev.skein.manager.volume.plan.BackupPlanner;
+import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.manager.volume.session.VolumeQueries.Inventories;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupContents;
 import dev.skein.proto.v1.NodeState;
@@ -94,7 +94,7 @@ class RestorePlanTest {
     backUp("z", "later", "cluster");
     var contents = BackupContents.newBuilder();
 
-    VolumeCoverage.describe(world.state(), snapshots, contents);
+    BackupCoverage.describe(world.state(), snapshots, contents);
 
     assertThat(contents.getVolumesList()).map(VolumeSnapshot::getId).containsExactly("data@2");
     assertThat(contents.getProblemsList())

@@ -32,7 +32,7 @@ import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.containerd.Containerd;
 import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.image.store.ContentStore;
-import dev.skein.worker.volume.DiskBase;
+import dev.skein.worker.volume.store.DiskBase;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -4,7 +4,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskServices;
-import dev.skein.worker.volume.VolumeStore;
+import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
 import dev.skein.worker.image.store.ImageStore;
-import dev.skein.worker.volume.DiskBase;
+import dev.skein.worker.volume.store.DiskBase;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;

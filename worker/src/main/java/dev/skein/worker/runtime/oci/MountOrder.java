@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.oci;
 
 import dev.skein.host.file.ConfinedPaths;
-import dev.skein.worker.volume.FileSystemSource;
+import dev.skein.worker.volume.store.FileSystemSource;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -12,11 +12,11 @@ import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Volume;
 import dev.skein.worker.runtime.Provisions.Bind;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.volume.CopyUp;
-import dev.skein.worker.volume.FileSystemSource;
-import dev.skein.worker.volume.Seed;
-import dev.skein.worker.volume.StagedMounts;
-import dev.skein.worker.volume.VolumeStore;
+import dev.skein.worker.volume.store.CopyUp;
+import dev.skein.worker.volume.store.FileSystemSource;
+import dev.skein.worker.volume.store.SeedImage;
+import dev.skein.worker.volume.store.StagedMounts;
+import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -47,7 +47,7 @@ public final class TaskMounts {
 
   private final List<Seeded> seeded = new ArrayList<>();
 
-  private record Seeded(Volume volume, Seed seed, boolean readOnly) {}
+  private record Seeded(Volume volume, SeedImage seed, boolean readOnly) {}
 
   /// Makes and fills the task's volumes. The task keeps them until the store releases it.
   ///
@@ -76,7 +76,7 @@ public final class TaskMounts {
               .putAllDriverOpts(options.getDriverConfig().getOptionsMap());
       var volume = copyUp.store().acquire(request.build(), taskId, mount.getTarget());
       if (image != null) {
-        var seed = Seed.of(options, image.id(), image.layers(), copyUp.scratch());
+        var seed = SeedImage.of(options, image.id(), image.layers(), copyUp.scratch());
         seeded.add(new Seeded(volume, seed, mount.getReadOnly()));
       } else if (!options.getNoCopy() && options.getSubpath().isEmpty()) {
         copyUp.fill(volume, mount.getTarget());

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import dev.skein.host.file.CheckedFile;
-import dev.skein.worker.site.MigrationState;
+import dev.skein.worker.volume.job.MigrationState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

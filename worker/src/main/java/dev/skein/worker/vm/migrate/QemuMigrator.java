@@ -12,17 +12,17 @@ import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.agent.effect.MigrationTracker;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.site.Copier;
-import dev.skein.worker.site.MigrationState;
-import dev.skein.worker.site.MigrationState.Action;
-import dev.skein.worker.site.MigrationState.Event;
-import dev.skein.worker.site.MigrationState.Stage;
-import dev.skein.worker.site.Migrator;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.VmRuntime;
 import dev.skein.worker.vm.migrate.MigrationStateFiles.Note;
+import dev.skein.worker.volume.job.MigrationState;
+import dev.skein.worker.volume.job.MigrationState.Action;
+import dev.skein.worker.volume.job.MigrationState.Event;
+import dev.skein.worker.volume.job.MigrationState.Stage;
+import dev.skein.worker.volume.job.Migrator;
+import dev.skein.worker.volume.job.VolumeCopier;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;
@@ -206,7 +206,7 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
   // ---- The source
 
   @Override
-  public Copier.Serving serve(VolumeOrder order, Path volumes)
+  public VolumeCopier.Serving serve(VolumeOrder order, Path volumes)
       throws IOException, InterruptedException {
     var job = order.getJob();
     var id = job.getTaskId();
@@ -234,7 +234,7 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
               return made;
             });
     departures.put(job.getId(), departure);
-    return new Copier.Serving() {
+    return new VolumeCopier.Serving() {
       @Override
       public int port() {
         return port;

@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.oci;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.worker.volume.FileSystemSource;
+import dev.skein.worker.volume.store.FileSystemSource;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -13,13 +13,13 @@ import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.agent.Lab;
 import dev.skein.worker.agent.session.LeaderCalls;
-import dev.skein.worker.site.Copier;
 import dev.skein.worker.transfer.PeerTls;
 import dev.skein.worker.transfer.TransferConfig;
 import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.VmLab;
-import dev.skein.worker.volume.VolumeShelf;
+import dev.skein.worker.volume.job.VolumeCopier;
+import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.math.BigInteger;
@@ -109,8 +109,8 @@ class QemuMigratorTest {
       return lab.runtime().machine(ID);
     }
 
-    VolumeShelf shelf() {
-      return new VolumeShelf(
+    VolumeStaging shelf() {
+      return new VolumeStaging(
           lab.containers.runtime().volumes(), _ -> false, "boot", InstantSource.system());
     }
 
@@ -187,7 +187,7 @@ class QemuMigratorTest {
     return order.getJob();
   }
 
-  private Copier.Serving serve(String jobId) throws Exception {
+  private VolumeCopier.Serving serve(String jobId) throws Exception {
     order.getJobBuilder().setId(jobId);
     var serving = source.migrator.serve(order.build(), source.shelf().store().directory());
     order.setSourcePort(serving.port());

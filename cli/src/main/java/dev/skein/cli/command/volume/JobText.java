@@ -1,0 +1,124 @@
+package dev.skein.cli.command.volume;
+
+import dev.skein.cli.format.Human;
+import dev.skein.model.Times;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.RetiredVolume;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobStatus;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.proto.v1.VolumeSnapshot;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Locale;
+
+/// Words for jobs on volumes.
+public final class JobText {
+  /// As restic shows the ids of snapshots.
+  private static final int SNAPSHOT_CHARS = 8;
+
+  private JobText() {}
+
+  static boolean hasEnded(VolumeJobStatus status) {
+    return status.getJob().getPhaseValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_DONE_VALUE;
+  }
+
+  /// The volumes, or the machine of a migration.
+  static String volumes(VolumeJobStatus status) {
+    return migrates(status)
+        ? status.getTask()
+        : String.join(", ", status.getJob().getVolumesList());
+  }
+
+  public static boolean migrates(VolumeJobStatus status) {
+    return status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_MIGRATION;
+  }
+
+  /// As `move of data`.
+  static String title(VolumeJobStatus status) {
+    return Human.word(status.getJob().getType()) + " of " + volumes(status);
+  }
+
+  /// What the job does or waits for.
+  static String activity(VolumeJobStatus status) {
+    var told = status.getProgress().getActivity();
+    told = told.isEmpty() ? status.getJob().getMessage() : told;
+    var phase =
+        switch (status.getJob().getPhase()) {
+          case VOLUME_JOB_PHASE_STOPPING -> "stopping the tasks";
+          case VOLUME_JOB_PHASE_DONE -> migrates(status) ? "cleaning up" : "starting the tasks";
+          default -> Human.word(status.getJob().getPhase());
+        };
+    if (told.startsWith(phase)) {
+      return told;
+    }
+    return told.isEmpty() ? phase : phase + ": " + told;
+  }
+
+  /// As `, 1GiB of 2GiB (50%)`; empty if there are none.
+  static String figures(VolumeJobStatus status) {
+    var done = status.getProgress().getBytesDone();
+    var total = status.getProgress().getBytesTotal();
+    if (total == 0 || done > total) {
+      return done == 0 ? "" : ", " + Human.bytes(done);
+    }
+    return ", %s of %s (%d%%)".formatted(Human.bytes(done), Human.bytes(total), done * 100 / total);
+  }
+
+  /// As `data (2GiB) from w1 to w2`.
+  public static String move(VolumeJobStatus status) {
+    var size = migrates(status) ? "" : " (%s)".formatted(Human.bytes(status.getJob().getBytes()));
+    return "%s%s from %s to %s"
+        .formatted(volumes(status), size, status.getSource(), status.getTarget());
+  }
+
+  /// The lines for a job that is done.
+  static List<String> result(VolumeJobStatus status, Instant now) {
+    var job = status.getJob();
+    if (migrates(status)) {
+      return List.of("Migrated %s.".formatted(move(status)));
+    }
+    if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE) {
+      return List.of("Moved %s.".formatted(move(status)));
+    }
+    return job.getSnapshotsList().stream().map(each -> result(status, each, now)).toList();
+  }
+
+  private static String result(VolumeJobStatus status, VolumeSnapshot snapshot, Instant now) {
+    var id = snapshot.getId().substring(0, Math.min(SNAPSHOT_CHARS, snapshot.getId().length()));
+    var job = status.getJob();
+    return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP
+        ? "Backed up %s on %s to repository %s as snapshot %s (consistency: %s)."
+            .formatted(
+                snapshot.getVolume(),
+                status.getSource(),
+                job.getBackup().getRepository(),
+                id,
+                Human.word(snapshot.getConsistency()))
+        : "Restored %s on %s from snapshot %s, which is %s old."
+            .formatted(
+                restored(job, snapshot),
+                status.getTarget(),
+                id,
+                Human.words(Times.instant(snapshot.getTime()), now));
+  }
+
+  /// What a restore makes of a snapshot, as `data` or `a/b.jpg in data`.
+  static String restored(VolumeJob job, VolumeSnapshot snapshot) {
+    var volume = job.getVolumesCount() == 1 ? job.getVolumes(0) : snapshot.getVolume();
+    var paths = UserText.oneLine(String.join(", ", job.getPathsList()));
+    return paths.isEmpty() ? volume : paths + " in " + volume;
+  }
+
+  /// As `until 2026-05-01 12:00 UTC`.
+  static String until(RetiredVolume copy, ZoneId zone) {
+    return copy.hasExpiresAt()
+        ? "until "
+            + DateTimeFormatter.ofPattern("uuuu-MM-dd HH:mm z", Locale.ROOT)
+                .format(Times.instant(copy.getExpiresAt()).atZone(zone))
+        : "until it is discarded";
+  }
+}

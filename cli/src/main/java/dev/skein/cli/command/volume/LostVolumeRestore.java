@@ -1,0 +1,56 @@
+package dev.skein.cli.command.volume;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.proto.v1.ClusterVolume;
+import dev.skein.proto.v1.ClusterVolumeList;
+import dev.skein.proto.v1.RestoreVolumeRequest;
+import dev.skein.proto.v1.VolumeJobList;
+import dev.skein.proto.v1.VolumeJobType;
+import java.io.IOException;
+
+/// Restores the volumes of the nodes that a restore of the swarm has dropped.
+public final class LostVolumeRestore {
+  private LostVolumeRestore() {}
+
+  /// Returns the exit code. A member that is only down keeps its replicas, since it may return with
+  /// newer data.
+  ///
+  /// @param repository empty for all
+  public static int restore(
+      CommandContext context, Arguments arguments, EngineClient client, String repository)
+      throws IOException {
+    var earlier = VolumeJobList.newBuilder();
+    client.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
+        .filter(status -> status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE)
+        .filter(status -> !JobText.hasEnded(status))
+        .forEach(earlier::addJobs);
+    // These are of a command that was interrupted. One that fails is begun anew below.
+    if (JobProgress.follow(context, arguments, earlier.build()) == ExitCode.UNKNOWN) {
+      return ExitCode.UNKNOWN;
+    }
+    var members = client.names("/nodes", "ID").keySet();
+    var lost =
+        client
+            .get("/skein/v1/volumes", ClusterVolumeList.getDefaultInstance())
+            .getVolumesList()
+            .stream()
+            .map(ClusterVolume::getNodeId)
+            .filter(id -> !members.contains(id))
+            .distinct()
+            .toList();
+    var jobs = VolumeJobList.newBuilder();
+    for (var node : lost) {
+      var request = RestoreVolumeRequest.newBuilder().setLostNode(node).setRepository(repository);
+      jobs.mergeFrom(
+          VolumeBackupCommands.post(
+              client, Query.of("/skein/v1/volumes/restore"), request.build()));
+    }
+    var code = JobProgress.follow(context, arguments, jobs.build());
+    jobs.getProblemsList().forEach(context::printError);
+    return jobs.getProblemsCount() > 0 ? Math.max(code, ExitCode.FAILURE) : code;
+  }
+}

@@ -1,0 +1,114 @@
+package dev.skein.api.endpoint.volume;
+
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.proto.v1.BindQuery;
+import dev.skein.proto.v1.BindReport;
+import dev.skein.proto.v1.ClusterVolumeList;
+import dev.skein.proto.v1.ClusterVolumeQuery;
+import dev.skein.proto.v1.ClusterVolumesGrpc;
+import dev.skein.proto.v1.ClusterVolumesGrpc.ClusterVolumesBlockingV2Stub;
+import dev.skein.proto.v1.DiscardVolumeRequest;
+import dev.skein.proto.v1.MigrateTaskRequest;
+import dev.skein.proto.v1.MoveVolumeRequest;
+import dev.skein.proto.v1.RecoverVolumeRequest;
+import dev.skein.proto.v1.VolumeJobList;
+import dev.skein.proto.v1.VolumeJobQuery;
+import io.grpc.StatusException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/// `/skein/v1/volumes` and `/skein/v1/volume-jobs`: the volumes of all nodes, their moves, and the
+/// migrations of tasks.
+public record ClusterVolumeEndpoints(ControlClient control) {
+  /// Longer than the leader waits for a node that measures or deletes many files.
+  private static final int PATIENCE_MINUTES = 12;
+
+  public List<Operation<?, ?>> operations() {
+    return Operation.needNewLeader(
+        "does not know the nodes' volumes: update skein on all managers",
+        operation("GET /skein/v1/volumes?name&node", "volume.list-cluster", VIEW)
+            .answers(ClusterVolumeList.class, this::list),
+        operation("POST /skein/v1/volumes/{name}/move", "volume.move", ADMIN)
+            .takes(MoveVolumeRequest.class)
+            .answers(VolumeJobList.class, this::move),
+        operation("POST /skein/v1/tasks/{id}/migrate", "task.migrate", ADMIN)
+            .takes(MigrateTaskRequest.class)
+            .answers(VolumeJobList.class, this::migrate),
+        operation("GET /skein/v1/volume-jobs", "volume-job.list", VIEW)
+            .answers(
+                VolumeJobList.class, _ -> leader().listJobs(VolumeJobQuery.getDefaultInstance())),
+        operation("GET /skein/v1/volume-jobs/{id}", "volume-job.inspect", VIEW)
+            .answers(VolumeJobList.class, request -> leader().listJobs(job(request))),
+        operation("POST /skein/v1/volume-jobs/{id}/cancel", "volume-job.cancel", ADMIN)
+            .answers(VolumeJobList.class, request -> leader().cancelJob(job(request))),
+        operation("POST /skein/v1/stacks/{name}/binds", "stack.binds", DEPLOY)
+            .takes(BindQuery.class)
+            .answers(BindReport.class, this::binds),
+        operation("DELETE /skein/v1/nodes/{node}/retired-volumes/{id}", "volume.discard", ADMIN)
+            .answersEmpty(204, this::discard),
+        operation(
+                "POST /skein/v1/nodes/{node}/retired-volumes/{id}/recover?name",
+                "volume.recover",
+                ADMIN)
+            .answersEmpty(204, this::recover));
+  }
+
+  private ClusterVolumeList list(ApiRequest<?> request) throws StatusException {
+    var query =
+        ClusterVolumeQuery.newBuilder()
+            .setName(request.query("name", ""))
+            .setNode(request.query("node", ""));
+    return leader().list(query.build());
+  }
+
+  private VolumeJobList move(ApiRequest<MoveVolumeRequest> request) throws StatusException {
+    var asked = request.body().toBuilder().setName(request.parameter("name")).build();
+    return patientLeader().move(asked);
+  }
+
+  private VolumeJobList migrate(ApiRequest<MigrateTaskRequest> request) throws StatusException {
+    var asked = request.body().toBuilder().setTask(request.parameter("id")).build();
+    return patientLeader().migrate(asked);
+  }
+
+  private BindReport binds(ApiRequest<BindQuery> request) throws StatusException {
+    var asked = request.body().toBuilder().setName(request.parameter("name")).build();
+    return patientLeader().queryBinds(asked);
+  }
+
+  private void discard(ApiRequest<?> request) throws StatusException {
+    var asked =
+        DiscardVolumeRequest.newBuilder()
+            .setNode(request.parameter("node"))
+            .setId(request.parameter("id"));
+    var _ = patientLeader().discard(asked.build());
+  }
+
+  private void recover(ApiRequest<?> request) throws StatusException {
+    var asked =
+        RecoverVolumeRequest.newBuilder()
+            .setNode(request.parameter("node"))
+            .setId(request.parameter("id"))
+            .setName(request.query("name", ""));
+    var _ = patientLeader().recover(asked.build());
+  }
+
+  private static VolumeJobQuery job(ApiRequest<?> request) {
+    return VolumeJobQuery.newBuilder().setId(request.parameter("id")).build();
+  }
+
+  private ClusterVolumesBlockingV2Stub leader() {
+    return control.call(ClusterVolumesGrpc::newBlockingV2Stub);
+  }
+
+  private ClusterVolumesBlockingV2Stub patientLeader() {
+    return leader().withDeadlineAfter(PATIENCE_MINUTES, TimeUnit.MINUTES);
+  }
+}

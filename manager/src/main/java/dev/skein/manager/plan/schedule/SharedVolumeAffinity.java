@@ -1,0 +1,219 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.NodePaths;
+import dev.skein.model.SharedVolumes;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StackDefinition;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Keeps the services of a stack that have [SharedVolumes] on one node. It concerns only replicas
+/// without a home of their own. Made for one state.
+public final class SharedVolumeAffinity {
+  private final ClusterState state;
+  private final Map<String, SharedVolumes> stacks = new HashMap<>();
+  private final Map<String, Collection<ServiceSpec>> members = new HashMap<>();
+
+  /// The nodes that a task may have.
+  ///
+  /// @param isSettled whether a task of the sharers has decided on the node
+  /// @param otherwise begins the explanation while the task waits
+  record Choice(Set<String> nodeIds, boolean isSettled, String otherwise) {
+    boolean excludes(Node node) {
+      return !nodeIds.contains(node.getId());
+    }
+  }
+
+  public SharedVolumeAffinity(ClusterState state) {
+    this.state = state;
+  }
+
+  /// The nodes for the next task of a group; null if no shared volume restricts it.
+  @Nullable Choice choice(NodeUse.Group group, Occupancy occupancy) {
+    var own = occupancy.requirementsOf(group, state);
+    var service = state.service(group.serviceId());
+    var stack = service == null ? "" : Stacks.owner(Kinds.SERVICE, service);
+    // Stacks that only Docker's client has deployed may rely on a volume for each node.
+    if (service == null || state.byName(Kinds.STACK, stack) == null) {
+      return null;
+    }
+    var sharers =
+        stacks
+            .computeIfAbsent(stack, _ -> volumes(stack, deploying(stack)))
+            .group(service.getSpec().getName());
+    for (var sharer : sharers) {
+      // A user who excludes a sharer's node wants the service elsewhere.
+      var node =
+          Stream.concat(homes(sharer.service()), places(sharer, occupancy))
+              .filter(own::constraintsHold)
+              .findFirst()
+              .orElse(null);
+      if (node != null) {
+        return new Choice(
+            Set.of(node.getId()),
+            true,
+            sharer.volume().startsWith(Joiners.NAMESPACES)
+                ? "waiting for node %s, to run beside %s, because services share the %s"
+                    .formatted(NodeNames.of(node), sharer.service().getName(), sharer.volume())
+                : "waiting for node %s, which has the shared %s of %s"
+                    .formatted(
+                        NodeNames.of(node),
+                        NodePaths.describe(sharer.volume()),
+                        sharer.service().getName()));
+      }
+    }
+    return sharers.isEmpty() ? null : first(group, sharers, occupancy);
+  }
+
+  /// The same for one task, which may also have to suit the services that share its namespaces.
+  @Nullable Choice choice(Task task, Occupancy occupancy) {
+    var choice = choice(Occupancy.group(task), occupancy);
+    var service = state.service(task.getServiceId());
+    var specs = service == null ? null : members.get(Stacks.owner(Kinds.SERVICE, service));
+    return choice != null || service == null || specs == null
+        ? choice
+        : Joiners.nodesFor(state, service, task.getSlot(), specs);
+  }
+
+  /// The first task decides for all, so it needs a node that suits as many of them as possible.
+  private Choice first(NodeUse.Group group, List<SharedVolumes.Use> sharers, Occupancy occupancy) {
+    var own = occupancy.requirementsOf(group, state);
+    var all = sharers.stream().map(sharer -> requirements(sharer.service())).toList();
+    var nodes = new ArrayList<>(state.nodes().values());
+    nodes.removeIf(node -> !own.constraintsHold(node));
+    all.forEach(each -> prefer(nodes, each::constraintsHold));
+    prefer(
+        nodes,
+        node -> own.refusalOf(node) == null && occupancy.refusalOf(node, group, own) == null);
+    all.forEach(each -> prefer(nodes, node -> each.refusalOf(node) == null));
+    var together = requirements(together(sharers));
+    prefer(nodes, node -> occupancy.refusalOf(node, group, together) == null);
+    return new Choice(
+        nodes.stream().map(Node::getId).collect(Collectors.toSet()), false, Refusals.NO_NODE);
+  }
+
+  private static void prefer(List<Node> nodes, Predicate<Node> wish) {
+    if (nodes.stream().anyMatch(wish)) {
+      nodes.removeIf(wish.negate());
+    }
+  }
+
+  /// A service that reserves as much processor time and memory as all sharers.
+  private static ServiceSpec together(List<SharedVolumes.Use> sharers) {
+    var spec = ServiceSpec.newBuilder();
+    var sum = spec.getTaskTemplateBuilder().getResourcesBuilder().getReservationsBuilder();
+    for (var sharer : sharers) {
+      var each = Vms.reservations(sharer.service().getTaskTemplate());
+      var tasks = SharedVolumes.tasks(sharer.service());
+      sum.setNanoCpus(sum.getNanoCpus() + tasks * each.getNanoCpus())
+          .setMemoryBytes(sum.getMemoryBytes() + tasks * each.getMemoryBytes());
+    }
+    return spec.build();
+  }
+
+  /// A warning for each group of sharers that the definition can't have on one node.
+  public List<String> warnings(String stack, StackDefinition definition) {
+    var volumes = volumes(stack, definition);
+    var seen = new HashSet<String>();
+    var warnings = new ArrayList<String>();
+    for (var service : definition.getServicesList()) {
+      var name = service.getSpec().getName();
+      if (seen.contains(name)) {
+        continue;
+      }
+      var names = new TreeSet<String>();
+      var nodes = ClaimHolders.of(state);
+      for (var sharer : volumes.group(name)) {
+        names.add(sharer.service().getName());
+        nodes.removeIf(Predicate.not(requirements(sharer.service())::constraintsHold));
+        homes(sharer.service()).forEach(home -> nodes.removeIf(node -> !node.equals(home)));
+      }
+      seen.addAll(names);
+      if (!names.isEmpty() && nodes.isEmpty()) {
+        warnings.add(
+            volumes.group(name).stream()
+                    .anyMatch(use -> use.volume().startsWith(Joiners.NAMESPACES))
+                ? "services %s share namespaces or volumes, but their constraints or their data keep them from running on one node"
+                    .formatted(String.join(", ", names))
+                : "services %s share volumes, but their constraints or their data keep them from running on one node, and each node has its own volumes"
+                    .formatted(String.join(", ", names)));
+      }
+    }
+    return warnings;
+  }
+
+  private StackDefinition deploying(String name) {
+    var stack = state.byName(Kinds.STACK, name);
+    return stack != null && Stacks.isDeploying(stack)
+        ? Stacks.definition(state, Stacks.latest(stack))
+        : StackDefinition.getDefaultInstance();
+  }
+
+  /// The volumes of the stack's services, with those that `coming` has yet to create or change.
+  private SharedVolumes volumes(String stack, StackDefinition coming) {
+    var specs = new TreeMap<String, ServiceSpec>();
+    coming.getServicesList().forEach(each -> specs.put(each.getSpec().getName(), each.getSpec()));
+    // `--volume-roaming` also releases a task for which a deployment waits.
+    Stacks.members(state, Kinds.SERVICE, stack)
+        .forEach(
+            (name, service) ->
+                specs.merge(
+                    name, service.getSpec(), (next, now) -> now.getVolumeRoaming() ? now : next));
+    members.put(stack, specs.values());
+    return new SharedVolumes(Joiners.asSharers(specs.values()));
+  }
+
+  /// The nodes that have the data of a service's replicas, by slot. The service need not exist.
+  private Stream<Node> homes(ServiceSpec spec) {
+    var service = Service.newBuilder().setSpec(spec).build();
+    return new TreeMap<>(Requirements.of(service).data(state, service).homes())
+            .headMap(Math.clamp(SharedVolumes.tasks(spec), 1, VolumeLocator.SLOT_MAX), true)
+            .values()
+            .stream()
+            .map(VolumeLocator.Home::node);
+  }
+
+  /// The nodes of a service's tasks, also of those that have not started or were placed just now.
+  private Stream<Node> places(SharedVolumes.Use sharer, Occupancy occupancy) {
+    var spec = sharer.service();
+    var service = state.serviceByName(spec.getName());
+    if (service == null) {
+      return Stream.empty();
+    }
+    return occupancy.copiesOf(service.getId()).keySet().stream()
+        .sorted()
+        .map(state::node)
+        .filter(Objects::nonNull)
+        // Namespaces hold no data, so their tasks leave a drained node one after the other.
+        .filter(
+            node ->
+                !Requirements.isDrained(node) || !sharer.volume().startsWith(Joiners.NAMESPACES))
+        .filter(requirements(spec)::constraintsHold);
+  }
+
+  private static Requirements requirements(ServiceSpec spec) {
+    return Requirements.of(Service.newBuilder().setSpec(spec).build());
+  }
+}

@@ -1,0 +1,91 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Keeps tasks away from the volumes of jobs. No task with a volume of the same name gets a job's
+/// target. Once the job has stopped its tasks, none gets its source either, and its own replicas
+/// get no node at all. Those of a restore that have no home wait from its beginning. Made for one
+/// state.
+final class VolumeJobBlocks {
+  private final ClusterState state;
+  private final List<VolumeJob> jobs;
+
+  VolumeJobBlocks(ClusterState state) {
+    this.state = state;
+    this.jobs = new ArrayList<>(VolumeJobs.holding(state));
+    VolumeJobs.unfinished(state).stream()
+        .filter(job -> isCopying(job) && !job.getTargetNodeId().isEmpty())
+        .forEach(jobs::add);
+  }
+
+  boolean isEmpty() {
+    return jobs.isEmpty();
+  }
+
+  /// Why the task must wait; null if no job holds it.
+  ///
+  /// @param nodeId the only node that the task may have; empty if it has a choice
+  @Nullable String reason(Task task, String nodeId) {
+    for (var job : jobs) {
+      if ((isOn(job, nodeId) || hasReplica(job, task, nodeId))
+          && VolumeJobs.concerns(state, job, task)) {
+        return waitingFor(job);
+      }
+    }
+    return null;
+  }
+
+  /// The choice without the nodes that a job keeps one of the tasks from.
+  ///
+  /// @param choice null for all nodes
+  SharedVolumeAffinity.@Nullable Choice narrowed(
+      SharedVolumeAffinity.@Nullable Choice choice, List<Task> tasks) {
+    var narrowed = choice;
+    for (var job : jobs) {
+      if (tasks.stream().noneMatch(task -> VolumeJobs.concerns(state, job, task))) {
+        continue;
+      }
+      var nodeIds = new HashSet<>(narrowed == null ? state.nodes().keys() : narrowed.nodeIds());
+      if (nodeIds.removeIf(id -> isOn(job, id))) {
+        narrowed =
+            new SharedVolumeAffinity.Choice(
+                nodeIds, narrowed == null || narrowed.isSettled(), waitingFor(job));
+      }
+    }
+    return narrowed;
+  }
+
+  private String waitingFor(VolumeJob job) {
+    return "waiting for " + VolumeJobs.describe(state, job);
+  }
+
+  private static boolean isOn(VolumeJob job, String nodeId) {
+    return !nodeId.isEmpty()
+        && (nodeId.equals(job.getSourceNodeId())
+            ? !isCopying(job)
+            : nodeId.equals(job.getTargetNodeId()));
+  }
+
+  private static boolean isCopying(VolumeJob job) {
+    return job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING;
+  }
+
+  private boolean hasReplica(VolumeJob job, Task task, String nodeId) {
+    var service = state.service(task.getServiceId());
+    var awaitsData = nodeId.isEmpty() && job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
+    return service != null
+        && (awaitsData || !isCopying(job))
+        && job.getClaimsList().stream()
+            .filter(claim -> claim.getService().equals(service.getSpec().getName()))
+            .anyMatch(claim -> claim.getSlotsList().contains(task.getSlot()));
+  }
+}

@@ -1,5 +1,0 @@
-/// Begins the moves, backups and restores of volumes, and takes them through their phases.
-@NullMarked
-package dev.skein.manager.plan.volume;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,119 @@
+package dev.skein.manager.volume.admission;
+
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.Defaults;
+import dev.skein.model.Features;
+import dev.skein.model.Mode;
+import dev.skein.model.NodePaths;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// Warns where a replica may not get the data that its mounts name. Pure.
+public final class MountWarnings {
+  private static final int NODES_NAMED = 5;
+
+  private MountWarnings() {}
+
+  /// @param state before the change
+  static List<String> of(ClusterState state, Service service) {
+    var spec = service.getSpec();
+    var old = state.serviceByName(spec.getName());
+    var warnings = new ArrayList<String>();
+    if (old != null && old.getSpec().getTaskTemplate().equals(spec.getTaskTemplate())) {
+      return warnings;
+    }
+    if (!spec.getVolumeRoaming() && !Mode.of(spec).isPerNode()) {
+      var data = Requirements.of(service).data(state, service);
+      for (var source : data.sources()) {
+        var holders = data.holders(source, 1).stream().map(VolumeLocator.Home::node).toList();
+        if (holders.isEmpty() || (old != null && VolumeLocator.mounts(old, source))) {
+          continue;
+        }
+        var homes = data.homes();
+        var chosen = homes.values().stream().map(VolumeLocator.Home::node).distinct().toList();
+        var others = holders.stream().filter(node -> !chosen.contains(node)).toList();
+        if (!others.isEmpty() && !chosen.isEmpty()) {
+          warnings.add(
+              "%s goes to node %s, but the %s also has data on node %s: choose with the constraint node.hostname==NAME"
+                  .formatted(
+                      spec.getName(),
+                      names(chosen.stream()),
+                      NodePaths.describe(source),
+                      names(others.stream())));
+        }
+      }
+    }
+    warnings.addAll(anonymous(state, service));
+    return warnings;
+  }
+
+  /// Names the replicas that a drain stops because of a path, and those that it parts from an
+  /// anonymous volume without known data.
+  public static List<String> ofDrain(ClusterState state, Node node) {
+    var warnings = new ArrayList<String>();
+    for (var task : state.tasksOfNode(node.getId())) {
+      var service = state.service(task.getServiceId());
+      if (service == null || task.getSlot() == 0 || !TaskStates.isLive(task)) {
+        continue;
+      }
+      var name = service.getSpec().getName();
+      var paths = VolumeLocator.pathsOf(state, service, service.getSpec().getTaskTemplate());
+      if (!paths.isEmpty() && !service.getSpec().getVolumeRoaming()) {
+        warnings.add(
+            "the drain stops %1$s.%2$d until node %3$s is active again, because Skein can't move the path %4$s; if other nodes have its files too, run \"skein service update --volume-roaming %1$s\""
+                .formatted(name, task.getSlot(), NodeNames.of(node), paths.getFirst()));
+      }
+      node.getDescription().getVolumes().getWithoutDataList().stream()
+          .filter(volume -> AnonymousVolumes.isOf(volume, name, task.getSlot()))
+          .forEach(
+              volume ->
+                  warnings.add(
+                      "the anonymous volume %s has no known data, and stays on node %s"
+                          .formatted(volume, NodeNames.of(node))));
+    }
+    return VolumeWarnings.limited(warnings, "%d more paths and volumes stay on the node");
+  }
+
+  private static List<String> anonymous(ClusterState state, Service service) {
+    var spec = service.getSpec();
+    var asked = Requirements.of(service);
+    var warnings = new ArrayList<String>();
+    if (!VolumeLocator.handsOn(state, service)) {
+      return warnings;
+    }
+    var outdated =
+        state.nodes().values().stream()
+            .filter(node -> Features.level(node) < Feature.FEATURE_PROJECTS_VALUE)
+            .filter(asked::constraintsHold)
+            .toList();
+    var mounts = asked.task().getContainerSpec().getMountsList();
+    if (!outdated.isEmpty() && mounts.stream().anyMatch(AnonymousVolumes::isAnonymous)) {
+      warnings.add(
+          "on node %s its anonymous volumes end with each task: update skein there, or give the volumes names"
+              .formatted(names(outdated.stream())));
+    }
+    if (Defaults.updateOrder(spec.getUpdateConfig()) == UpdateOrder.UPDATE_ORDER_START_FIRST
+        && VolumeLocator.of(state, service, asked.task(), asked::constraintsHold).values().stream()
+            .anyMatch(home -> AnonymousVolumes.isName(home.claim().getVolume()))) {
+      warnings.add(
+          "its start-first update runs two tasks at once on an anonymous volume with data: use"
+              + " stop-first for a database");
+    }
+    return warnings;
+  }
+
+  private static String names(Stream<Node> nodes) {
+    return nodes.map(NodeNames::of).sorted().limit(NODES_NAMED).collect(Collectors.joining(", "));
+  }
+}

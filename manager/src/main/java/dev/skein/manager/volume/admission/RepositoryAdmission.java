@@ -1,0 +1,144 @@
+package dev.skein.manager.volume.admission;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.KindRules;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.RepositoryCheck;
+import dev.skein.proto.v1.ConfigSpec;
+import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.util.regex.Pattern;
+
+/// Validates changes to the repositories for backups of volumes.
+public final class RepositoryAdmission implements KindRules<Repository> {
+  private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
+  private static final int TRUST_CHARACTERS = 16 << 10;
+  private static final int USERS_SHOWN = 10;
+
+  @Override
+  public Kind<Repository> kind() {
+    return Kinds.REPOSITORY;
+  }
+
+  @Override
+  public Admitted create(ClusterState state, Repository asked, String id) throws Rejection {
+    var repository =
+        Repository.newBuilder().setId(id).setSpec(asked.getSpec()).setResticId(asked.getResticId());
+    check(state, repository.build());
+    if (!NAME.matcher(asked.getSpec().getName()).matches()) {
+      // It is not quoted, because it may be a URL with a password.
+      throw invalid(
+          "invalid repository name: use 1 to 64 of a-z, A-Z, 0-9, '-', '_' and '.', with a letter"
+              + " or digit first");
+    }
+    return Admitted.of(id, ChangeSets.create(kind(), repository.build()));
+  }
+
+  /// The repository keeps its restic id, so a new URL must lead to the same backups.
+  @Override
+  public Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
+    var stored = Lookup.object(state, kind(), update.request().getRef());
+    var asked = kind().in(update.request().getObject());
+    var version = stored.getVersion();
+    Mutation.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
+    if (!asked.getSpec().getName().equals(stored.getSpec().getName())) {
+      throw invalid("repository %s can't be renamed: add another one", stored.getSpec().getName());
+    }
+    var updated = stored.toBuilder().setSpec(asked.getSpec());
+    if (stored.getResticId().isEmpty()) {
+      updated.setResticId(asked.getResticId());
+    }
+    check(state, updated.build());
+    return Admitted.of(stored.getId(), ChangeSets.update(kind(), updated.build()));
+  }
+
+  @Override
+  public Admitted remove(ClusterState state, String ref) throws Rejection {
+    var repository = Lookup.object(state, kind(), ref);
+    var name = repository.getSpec().getName();
+    var users =
+        state.services().values().stream()
+            .filter(service -> !service.getPendingDelete())
+            .map(Service::getSpec)
+            .filter(spec -> spec.getVolumeBackup().getRepository().equalsIgnoreCase(name))
+            .map(ServiceSpec::getName)
+            .sorted()
+            .limit(USERS_SHOWN)
+            .toList();
+    if (!users.isEmpty()) {
+      throw invalid("repository %s is in use by the backups of %s", name, String.join(", ", users));
+    }
+    if (Lookup.cluster(state).getSpec().getBackup().getRepository().equalsIgnoreCase(name)) {
+      throw invalid(
+          "repository %s is in use by the swarm's backups: see --backup-rm of \"skein swarm"
+              + " update\"",
+          name);
+    }
+    for (var job : VolumeJobs.unfinished(state)) {
+      if (job.getBackup().getRepository().equalsIgnoreCase(name)) {
+        throw invalid(
+            "repository %s is in use by the job %s: wait for it, or cancel it", name, job.getId());
+      }
+    }
+    var id = repository.getId();
+    return Admitted.of(id, ChangeSets.remove(kind(), id, repository.getVersion()));
+  }
+
+  private static void check(ClusterState state, Repository repository) throws Rejection {
+    var spec = repository.getSpec();
+    SpecLimits.checkLabels("repository", spec.getLabelsMap());
+    if (spec.getTrust().length() > TRUST_CHARACTERS) {
+      throw invalid("the host keys or the CA exceed the limit of %d characters", TRUST_CHARACTERS);
+    }
+    var seconds = spec.getCheckInterval().getSeconds();
+    if (seconds < 0
+        || seconds > Duration.ofDays(365).toSeconds()
+        || spec.getCheckInterval().getNanos() != 0) {
+      throw invalid("the time between checks must be whole seconds, and at most 365 days");
+    }
+    try {
+      RepositoryCheck.spec(spec);
+      if (spec.getPasswordSecret().isEmpty()) {
+        throw invalid("a repository needs a secret with its password: use --password-secret");
+      }
+      var access = RepositoryCredentials.of(state, repository);
+      RepositoryCheck.secrets(spec, access.getPassword(), access.getKeys());
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("%s", String.valueOf(wrong.getMessage()));
+    }
+  }
+
+  /// Checks the new version of a secret. Former versions are deleted, so another password would
+  /// lock the cluster out of all its backups.
+  public static void checkVersion(ClusterState state, ConfigSpec secret) throws Rejection {
+    for (var repository : state.objects(Kinds.REPOSITORY).values()) {
+      var spec = repository.getSpec();
+      if (spec.getPasswordSecret().equalsIgnoreCase(secret.getName())) {
+        throw invalid(
+            "secret %s is the password of repository %s: add the new password with \"restic key"
+                + " add\", create another secret, and run \"skein volume repository update"
+                + " --password-secret\"",
+            secret.getName(), spec.getName());
+      }
+      if (spec.getKeysSecret().equalsIgnoreCase(secret.getName())) {
+        var password = RepositoryCredentials.of(state, repository).getPassword();
+        Rejection.validate(
+            "repository " + spec.getName(),
+            () -> RepositoryCheck.secrets(spec, password, secret.getData()));
+      }
+    }
+  }
+}

@@ -1,0 +1,170 @@
+package dev.skein.manager.volume.admission;
+
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// Names the replicas that a change of a node or a service parts from their data. Pure.
+public final class VolumeWarnings {
+  private static final int NAMED_MAX = 10;
+
+  private VolumeWarnings() {}
+
+  public static List<String> of(ClusterState before, Admitted admitted) {
+    var names = affected(before, admitted);
+    var warnings = new ArrayList<String>();
+    for (var change : admitted.changes()) {
+      var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
+      if (object.hasService() && !object.getService().getPendingDelete()) {
+        warnings.addAll(MountWarnings.of(before, object.getService()));
+      }
+    }
+    if (names.isEmpty()) {
+      return warnings;
+    }
+    var changes = ChangeSet.newBuilder().addAllChanges(admitted.changes()).build();
+    var after = before.apply(before.index() + 1, List.of(changes)).state();
+    for (var name : names) {
+      var service = after.serviceByName(name);
+      if (service == null) {
+        continue;
+      }
+      var old = before.serviceByName(name);
+      var had = old == null ? claimed(before, service) : homes(before, old);
+      var has = homes(after, service);
+      if (old != null) {
+        warnings.addAll(unmounted(before, old, service, has.keySet()));
+      }
+      for (var entry : new TreeMap<>(had).entrySet()) {
+        var slot = entry.getKey();
+        if (mayRun(after, service, slot)) {
+          var warning = warning(name, slot, entry.getValue(), has.get(slot), before, after);
+          if (warning != null) {
+            warnings.add(warning);
+          }
+        }
+      }
+    }
+    return limited(warnings, "%d more replicas are parted from their volumes");
+  }
+
+  /// Scaling down may have left a slot whose number exceeds the number of replicas.
+  private static boolean mayRun(ClusterState state, Service service, int slot) {
+    return !Defaults.isReplicated(service.getSpec())
+        || slot <= Math.max(1, Defaults.replicas(service.getSpec()))
+        || service.getStoppedSlotsList().contains(slot)
+        || state.tasksOfSlot(service.getId(), slot).stream().anyMatch(TaskStates::wantsToRun);
+  }
+
+  /// Replaces the end of a long list by a sentence with its length.
+  public static List<String> limited(List<String> warnings, String rest) {
+    if (warnings.size() > NAMED_MAX) {
+      var more = warnings.size() - NAMED_MAX;
+      warnings.subList(NAMED_MAX, warnings.size()).clear();
+      warnings.add(rest.formatted(more));
+    }
+    return warnings;
+  }
+
+  private static @Nullable String warning(
+      String service,
+      int slot,
+      VolumeLocator.Home had,
+      VolumeLocator.@Nullable Home has,
+      ClusterState before,
+      ClusterState after) {
+    var id = had.node().getId();
+    var replica = service + "." + slot;
+    var where = had.describe(before, slot);
+    if (has == null) {
+      return "%s may now start without its data, which stays in the %s; only \"skein volume move\" takes data along"
+          .formatted(replica, where);
+    }
+    return before.node(id) != null
+            && after.node(id) == null
+            && ClaimHolders.heir(after, had.node()) == null
+        ? had.afterRemoval(before, slot)
+        : null;
+  }
+
+  /// Names the data that the new spec no longer mounts, of the replicas that keep their home.
+  private static List<String> unmounted(
+      ClusterState state, Service old, Service next, Set<Integer> slots) {
+    var name = next.getSpec().getName();
+    var warnings = new ArrayList<String>();
+    for (var node : ClaimHolders.of(state)) {
+      for (var claim : node.getVolumeClaimsList()) {
+        if (claim.getService().equals(name)
+            && slots.contains(claim.getSlots(0))
+            && VolumeLocator.mounts(old, claim.getVolume())
+            && !VolumeLocator.mounts(next, claim.getVolume())) {
+          warnings.add(
+              "%s no longer mounts the %s, where its data stays"
+                  .formatted(
+                      name,
+                      new VolumeLocator.Home(node, claim).describe(state, claim.getSlots(0))));
+        }
+      }
+    }
+    return warnings;
+  }
+
+  /// The names of the services that the change concerns, and that have claims.
+  private static Set<String> affected(ClusterState state, Admitted admitted) {
+    var names = new TreeSet<String>();
+    var node = state.node(admitted.id());
+    if (node != null) {
+      node.getVolumeClaimsList().stream().map(VolumeClaim::getService).forEach(names::add);
+    }
+    for (var change : admitted.changes()) {
+      var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
+      if (object.hasService()) {
+        var name = object.getService().getSpec().getName();
+        if ((hasVolumes(object.getService())
+                || hasVolumes(state.serviceByName(name))
+                || Stacks.isInProject(state, object.getService()))
+            && ClaimHolders.of(state).stream()
+                .flatMap(holder -> holder.getVolumeClaimsList().stream())
+                .anyMatch(claim -> claim.getService().equals(name))) {
+          names.add(name);
+        }
+      }
+    }
+    return names;
+  }
+
+  private static Map<Integer, VolumeLocator.Home> homes(ClusterState state, Service service) {
+    var requirements = Requirements.of(service);
+    // A node gets the role of its spec only a moment after the command.
+    return VolumeLocator.of(
+        state,
+        service,
+        requirements.task(),
+        node -> requirements.constraintsHold(node.toBuilder().clearRole().build()));
+  }
+
+  /// Where an earlier service of the same name has left the volumes of a new service.
+  private static Map<Integer, VolumeLocator.Home> claimed(ClusterState state, Service service) {
+    return VolumeLocator.of(state, service, service.getSpec().getTaskTemplate(), _ -> true);
+  }
+
+  private static boolean hasVolumes(@Nullable Service service) {
+    return service != null
+        && !VolumeLocator.volumesOf(service.getSpec().getTaskTemplate()).isEmpty();
+  }
+}

@@ -1,0 +1,112 @@
+package dev.skein.manager.volume.backup;
+
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.model.NodeStates;
+import dev.skein.model.RepositoryPlace;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.SnapshotList;
+import dev.skein.proto.v1.VolumeAnswer;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.proto.v1.VolumeQuestion;
+import dev.skein.proto.v1.VolumeSnapshot;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+/// Opens repositories through nodes, because a manager need not have restic. Thread-safe.
+///
+/// @param self the id of this node, which is asked first
+record RemoteRepository(VolumeQueries questions, String self) {
+  private static final Duration PATIENCE = Duration.ofSeconds(90);
+
+  /// A directory may be missing on some nodes.
+  private static final int NODES_MAX = 3;
+
+  /// The ready nodes that have restic.
+  List<Node> nodes(ClusterState state) throws Rejection {
+    var ready =
+        state.nodes().values().stream()
+            .filter(NodeStates::isReady)
+            .sorted(Comparator.comparing(node -> !node.getId().equals(self)))
+            .toList();
+    var able =
+        ready.stream()
+            .filter(node -> VolumeTargets.lack(node, VolumeJobType.VOLUME_JOB_TYPE_BACKUP) == null)
+            .toList();
+    if (able.isEmpty()) {
+      throw Rejection.precondition("no ready node can run restic: install the package restic");
+    }
+    return able;
+  }
+
+  /// Opens a repository, and creates it if it has no id and there is none at its URL.
+  ///
+  /// @return its id
+  String open(ClusterState state, Repository repository) throws Rejection, InterruptedException {
+    // No volume has an empty name, so the answer is short.
+    return ask(state, repository, List.of(""), repository.getResticId().isEmpty()).getResticId();
+  }
+
+  /// The snapshots in one repository, or in all, with a warning for each that can't be read.
+  ///
+  /// @param volumes empty for all
+  SnapshotList list(ClusterState state, String name, List<String> volumes)
+      throws Rejection, InterruptedException {
+    var names = Repositories.names(state);
+    var list = SnapshotList.newBuilder();
+    var found = new ArrayList<VolumeSnapshot>();
+    var isOne = !name.isEmpty() || names.size() < 2;
+    for (var each : isOne ? List.of(name) : names) {
+      var repository = VolumeBackupRules.repository(state, each);
+      var stored = repository.getSpec().getName();
+      try {
+        for (var snapshot : ask(state, repository, volumes, false).getSnapshotsList()) {
+          found.add(snapshot.toBuilder().setRepository(stored).build());
+        }
+      } catch (Rejection unreadable) {
+        if (isOne) {
+          throw unreadable;
+        }
+        list.addWarnings(unreadable.getMessage());
+      }
+    }
+    found.sort(Comparator.comparing(VolumeSnapshot::getTime, Times::compare).reversed());
+    return list.addAllSnapshots(found).build();
+  }
+
+  private VolumeAnswer ask(
+      ClusterState state, Repository repository, List<String> volumes, boolean create)
+      throws Rejection, InterruptedException {
+    var question = VolumeQuestion.newBuilder();
+    question
+        .getSnapshotsBuilder()
+        .setRepository(RepositoryCredentials.of(state, repository))
+        .addAllVolumes(volumes)
+        .setCreate(create);
+    var errors = new ArrayList<String>();
+    var tries = isDirectory(repository) && !create ? NODES_MAX : 1;
+    for (var node : nodes(state).stream().limit(tries).toList()) {
+      try {
+        return questions.ask(node, question, PATIENCE);
+      } catch (Rejection failed) {
+        errors.add(failed.getMessage());
+      }
+    }
+    throw Rejection.precondition(
+        "repository %s can't be opened: %s", repository.getSpec().getName(), errors.getFirst());
+  }
+
+  static boolean isDirectory(Repository repository) {
+    return RepositoryPlace.parse(repository.getSpec().getUrl())
+        instanceof RepositoryPlace.Directory;
+  }
+}

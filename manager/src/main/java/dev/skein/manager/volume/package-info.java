@@ -1,5 +1,0 @@
-/// What users ask of the leader about the volumes of all nodes.
-@NullMarked
-package dev.skein.manager.volume;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,398 @@
+package dev.skein.manager.volume.plan;
+
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_COPYING;
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
+
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Services;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Takes the moves, backups and restores of volumes through their phases, as their nodes complete
+/// them. It stops the tasks, and the scheduler holds their successors until the job has ended.
+///
+/// Runs before all planners that change jobs, tasks or claims, because it must decide on what is
+/// committed: claims follow a switch only when that is stored, and a job ends only when they are.
+public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) implements Planner {
+  /// How long a job waits for a node that is down, or for a disruption budget.
+  public static final Duration PATIENCE = Duration.ofMinutes(10);
+
+  /// A backup may have all of its work left when the tasks have stopped.
+  static final Duration BACKUP_PATIENCE = Duration.ofHours(6);
+
+  /// The last pass may copy everything again, and read it on both nodes.
+  private static final int FINISHING_PER_COPYING = 3;
+
+  private static final String SPARED = "waiting for the missing replicas of service ";
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var round = new Round(state, now);
+    if (dirty.volumeJobs() || !dirty.nodes().isEmpty()) {
+      state.objects(Kinds.VOLUME_JOB).values().forEach(round::followHeirs);
+    }
+    for (var job : VolumeJobs.unfinished(state)) {
+      if (!round.isOver) {
+        round.look(job);
+      }
+    }
+    return round.plan.build();
+  }
+
+  private final class Round {
+    private final ClusterState state;
+    private final Instant now;
+    private final Plan.Builder plan = Plan.builder();
+    // Set by a step that changes what other jobs decide on. Its commit causes the next round.
+    private boolean isOver;
+
+    Round(ClusterState state, Instant now) {
+      this.state = state;
+      this.now = now;
+    }
+
+    /// A machine that has joined again has the seals and the copies of its former node.
+    void followHeirs(VolumeJob job) {
+      var source = heir(job, job.getSourceNodeId());
+      var target = heir(job, job.getTargetNodeId());
+      if (!source.equals(job.getSourceNodeId()) || !target.equals(job.getTargetNodeId())) {
+        var passed = job.toBuilder().setSourceNodeId(source).setTargetNodeId(target).build();
+        plan.update(
+            VolumeJobs.isBeforeSwitch(job)
+                ? VolumeJobs.failed(passed, "a node has left the swarm and joined again", now)
+                : passed);
+        isOver = true;
+      }
+    }
+
+    private String heir(VolumeJob job, String nodeId) {
+      var former = VolumeJobs.hasWork(job, nodeId) ? ClaimHolders.find(state, nodeId) : null;
+      var heir = former == null ? null : ClaimHolders.heir(state, former);
+      return heir == null
+              || List.of(job.getSourceNodeId(), job.getTargetNodeId()).contains(heir.getId())
+              || VolumeJobs.of(state, heir.getId(), job.getVolumesList()) != null
+          ? nodeId
+          : heir.getId();
+    }
+
+    void look(VolumeJob job) {
+      if (job.getPhase() == VOLUME_JOB_PHASE_SWITCHING) {
+        switchOver(job);
+        return;
+      }
+      var reason = Migrations.is(job) ? Migrations.loss(state, job) : loss(job);
+      if (reason != null) {
+        fail(job, reason);
+      } else if (Migrations.is(job)) {
+        MigrationSteps.plan(state, job, now, plan);
+      } else if (job.getPhase() == VOLUME_JOB_PHASE_COPYING) {
+        copying(job);
+      } else if (job.getUploading()) {
+        if (isThrough(job)) {
+          plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_DONE, now).build());
+        }
+      } else {
+        stopped(job);
+      }
+    }
+
+    /// Why the job can't go on with its nodes; null if it can, or may wait for them.
+    private @Nullable String loss(VolumeJob job) {
+      if (job.getSourceLost() && isReady(job.getSourceNodeId())) {
+        return "node %s is back, and its data is newer than the backup"
+            .formatted(VolumeJobs.nodeName(state, job.getSourceNodeId()));
+      }
+      var isCopying = job.getPhase() == VOLUME_JOB_PHASE_COPYING;
+      // While the tasks are stopped, the source can run them again without the target.
+      var reason =
+          VolumeJobRules.changesNode(job)
+              ? absence(job.getTargetNodeId(), isCopying ? PATIENCE : Duration.ZERO)
+              : null;
+      var isCopied = job.getPhase() == VOLUME_JOB_PHASE_FINISHING && isThrough(job);
+      return reason != null || !needsSource(job) || isCopied
+          ? reason
+          : absence(job.getSourceNodeId(), PATIENCE);
+    }
+
+    private @Nullable String absence(String nodeId, Duration patience) {
+      var node = state.node(nodeId);
+      if (node == null
+          || (NodeStates.isDown(node)
+              && isPast(Times.instant(node.getStatus().getSince()), patience))) {
+        return "node %s %s"
+            .formatted(
+                VolumeJobs.nodeName(state, nodeId), node == null ? "was removed" : "is down");
+      }
+      return null;
+    }
+
+    private void copying(VolumeJob job) {
+      if (!isThrough(job)) {
+        return;
+      }
+      if (!VolumeJobs.stopsTasks(job)) {
+        plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_DONE, now).build());
+        return;
+      }
+      if (!isTargetReady(job)
+          || (needsSource(job) && !isReady(job.getSourceNodeId()))
+          || isSpared(job)) {
+        return;
+      }
+      var group = group(job);
+      var obstacle = obstacle(job, group);
+      if (obstacle != null) {
+        fail(job, obstacle);
+        return;
+      }
+      // Replicas may have come and gone. A restore may also bring some that do not exist yet.
+      var next =
+          VolumeJobs.entering(job, VOLUME_JOB_PHASE_STOPPING, now)
+              .setStoppedAt(Times.timestamp(now));
+      var own =
+          job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
+              ? job.getClaimsList()
+              : List.<VolumeClaim>of();
+      next.clearClaims().addAllClaims(ClaimPlanner.merged(own, group.claims()));
+      if (job.getMessage().startsWith(SPARED)) {
+        next.clearMessage();
+      }
+      // A task that has only just started must find its data if the job is undone.
+      claims.give(state, group.claims(), group.nodeId(), plan);
+      plan.update(next.build());
+      stop(job);
+      isOver = true;
+    }
+
+    /// Whether the job must wait for a disruption budget. One that never allows to stop all of the
+    /// job's replicas lets it go on when no other replica is missing.
+    private boolean isSpared(VolumeJob job) {
+      var byService =
+          VolumeJobs.tasksOf(state, job).stream()
+              .filter(task -> DisruptionBudget.isAvailable(task, state))
+              .collect(
+                  Collectors.groupingBy(Task::getServiceId, TreeMap::new, Collectors.toList()));
+      for (var tasks : byService.values()) {
+        var service = Objects.requireNonNull(state.service(tasks.getFirst().getServiceId()));
+        var isLimited = service.getSpec().hasMaxUnavailable();
+        var budget = DisruptionBudget.of(state, service);
+        // Without a limit, only what no user has asked for takes its turn, as in a drain.
+        if (Jobs.isJob(service)
+            || budget.unavailable() == 0
+            || (!isLimited && job.getOrigin().isEmpty())
+            || tasks.stream().allMatch(task -> budget.move(Slot.of(task), false))) {
+          continue;
+        }
+        var message = SPARED + service.getSpec().getName();
+        if (job.getMessage().isEmpty()) {
+          plan.update(job.toBuilder().setMessage(message).build());
+        } else if (isPast(Times.instant(job.getUpdatedAt()), PATIENCE)) {
+          if (!isLimited) {
+            continue;
+          }
+          fail(job, "gave up " + message);
+        }
+        return true;
+      }
+      return false;
+    }
+
+    /// STOPPING and FINISHING.
+    private void stopped(VolumeJob job) {
+      stop(job);
+      var isStopping = job.getPhase() == VOLUME_JOB_PHASE_STOPPING;
+      var isQuiet = job.getSourceLost() || VolumeJobs.tasksOf(state, job).isEmpty();
+      if (!isQuiet || !isThrough(job) || !isTargetReady(job)) {
+        if (isPast(Times.instant(job.getPhaseSince()), timeLimit(job))) {
+          fail(
+              job,
+              isStopping
+                  ? "the tasks did not stop in time"
+                  : "it took too long while the tasks were stopped");
+        }
+      } else if (isStopping && job.getType() != VolumeJobType.VOLUME_JOB_TYPE_RESTORE) {
+        plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_FINISHING, now).build());
+      } else if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {
+        plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_DONE, now).build());
+      } else {
+        // A move whose source has died has the only copy that is left.
+        var isLast = !isStopping && VolumeJobs.isLost(state, job.getSourceNodeId());
+        var obstacle = isLast ? null : obstacle(job, group(job));
+        if (obstacle == null) {
+          plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_SWITCHING, now).build());
+        } else {
+          fail(job, obstacle);
+        }
+      }
+    }
+
+    private Duration timeLimit(VolumeJob job) {
+      if (job.getPhase() == VOLUME_JOB_PHASE_STOPPING) {
+        // One grace period for the mesh's drain, and one for the process.
+        return VolumeJobs.tasksOf(state, job).stream()
+            .map(task -> Defaults.stopGracePeriod(revisions(task).of(task).getTask()))
+            .max(Comparator.naturalOrder())
+            .orElse(Duration.ZERO)
+            .multipliedBy(2)
+            .plus(PATIENCE);
+      }
+      var copying =
+          Duration.between(Times.instant(job.getCreatedAt()), Times.instant(job.getStoppedAt()));
+      return copying
+          .abs()
+          .multipliedBy(FINISHING_PER_COPYING)
+          .plus(job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP ? BACKUP_PATIENCE : PATIENCE);
+    }
+
+    /// Replaces the tasks like a drain, so that no restart policy has a say.
+    private void stop(VolumeJob job) {
+      var tasks = VolumeJobs.tasksOf(state, job).stream().filter(TaskStates::wantsToRun).toList();
+      for (var slot : tasks.stream().map(Slot::of).distinct().toList()) {
+        var lineage = Lineage.of(state, slot);
+        var live = lineage.filling().stream().filter(TaskStates::isLive).toList();
+        var last = live.getLast();
+        var isEmptied = tasks.containsAll(live);
+        lineage.filling().stream()
+            .filter(task -> isEmptied || tasks.contains(task))
+            .forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
+        var service = revisions(last);
+        if (isEmptied && Services.getsTasks(service.service())) {
+          plan.create(
+              factory
+                  .successor(service.service(), last, slot, TaskState.TASK_STATE_READY, now)
+                  .build());
+        }
+        isOver = true;
+      }
+    }
+
+    private void switchOver(VolumeJob job) {
+      var target = job.getTargetNodeId();
+      for (var task : elsewhere(job, target)) {
+        if (!task.getVolumesMoved()) {
+          plan.update(task.toBuilder().setVolumesMoved(true).build());
+          isOver = true;
+        }
+      }
+      isOver |= claims.give(state, job.getClaimsList(), target, plan);
+      if (isOver) {
+        return;
+      }
+      var done = VolumeJobs.entering(job, VOLUME_JOB_PHASE_DONE, now);
+      if (isThrough(job)) {
+        plan.update(done.build());
+      } else if (VolumeJobs.isLost(state, target)) {
+        // The replicas wait for it as for any node with their data, and a restore can free them.
+        var message =
+            "node %s was lost just after the switch%s"
+                .formatted(
+                    VolumeJobs.nodeName(state, target),
+                    job.getVolumesCount() == 0 ? "" : "; the replicas can only start there");
+        plan.update(done.setMessage(message).build());
+      }
+    }
+
+    /// The tasks that fill the slots of the job's replicas, and have its volumes on another node.
+    private List<Task> elsewhere(VolumeJob job, String nodeId) {
+      var tasks = new LinkedHashSet<Task>();
+      for (var claim : job.getClaimsList()) {
+        var service = state.serviceByName(claim.getService());
+        for (var slot : service == null ? List.<Integer>of() : claim.getSlotsList()) {
+          tasks.addAll(state.tasksOfSlot(Objects.requireNonNull(service).getId(), slot));
+        }
+      }
+      return tasks.stream()
+          .filter(task -> TaskStates.wantsToRun(task) && !Lineage.wasNeverAssigned(task))
+          .filter(task -> !task.getNodeId().equals(nodeId) && VolumeJobs.concerns(state, job, task))
+          .toList();
+    }
+
+    private @Nullable String obstacle(VolumeJob job, VolumeGroup group) {
+      if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
+          && elsewhere(job, job.getSourceNodeId()).stream().anyMatch(TaskStates::isLive)) {
+        return "a replica has started on another node meanwhile";
+      }
+      return VolumeJobRules.obstacle(state, job, group, new VolumeTargets(state, job.getId()));
+    }
+
+    private VolumeGroup group(VolumeJob job) {
+      return VolumeGroup.of(state, job.getSourceNodeId(), job.getVolumesList());
+    }
+
+    private ServiceRevisions revisions(Task task) {
+      return new ServiceRevisions(Objects.requireNonNull(state.service(task.getServiceId())));
+    }
+
+    private static boolean needsSource(VolumeJob job) {
+      return !job.getSourceNodeId().isEmpty() && !job.getSourceLost();
+    }
+
+    /// Whether the node whose turn it is has completed the job's phase.
+    private static boolean isThrough(VolumeJob job) {
+      if (job.getPhase() == VOLUME_JOB_PHASE_STOPPING) {
+        return !needsSource(job) || job.getSourceDoneValue() >= job.getPhaseValue();
+      }
+      var done =
+          job.getTargetNodeId().isEmpty() ? job.getSourceDoneValue() : job.getTargetDoneValue();
+      return done >= job.getPhaseValue();
+    }
+
+    private boolean isTargetReady(VolumeJob job) {
+      return job.getTargetNodeId().isEmpty() || isReady(job.getTargetNodeId());
+    }
+
+    private boolean isReady(String nodeId) {
+      var node = state.node(nodeId);
+      return node != null && NodeStates.isReady(node);
+    }
+
+    private void fail(VolumeJob job, String reason) {
+      plan.update(VolumeJobs.failed(job, reason, now));
+    }
+
+    /// Whether a wait is over; if not, asks for a round at its end.
+    private boolean isPast(Instant from, Duration length) {
+      var end = new Wait(from, length).end(now);
+      if (length.isZero() || !now.isBefore(end)) {
+        return true;
+      }
+      plan.wake(new DirtyKey.OfVolumeJobs(), end);
+      return false;
+    }
+  }
+}

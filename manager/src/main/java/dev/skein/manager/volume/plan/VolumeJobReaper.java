@@ -1,0 +1,110 @@
+package dev.skein.manager.volume.plan;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/// Removes finished jobs. A job stays while one of its nodes has work in it. So do the latest
+/// backup and the latest successful backup of each volume, which say when the next one is due.
+public final class VolumeJobReaper implements Planner {
+  /// How long other jobs stay, and how many.
+  static final Duration HISTORY = Duration.ofDays(1);
+
+  static final int HISTORY_MAX = 1_000;
+
+  /// The managers don't learn when a volume without a replica is removed, so they keep only so many
+  /// of those backups.
+  private static final int UNUSED_MAX = 2_000;
+
+  private static final Comparator<VolumeJob> LAST_ENDED_FIRST =
+      Comparator.comparing(VolumeJob::getPhaseSince, Times::compare)
+          .thenComparing(VolumeJobs.BY_AGE)
+          .reversed();
+
+  /// A replica's volume wherever it is; without a claim, a node's volume.
+  private record Subject(String owner, String volume, int slot) {}
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var plan = Plan.builder();
+    var jobs = state.objects(Kinds.VOLUME_JOB);
+    if (jobs.isEmpty() || !(dirty.volumeJobs() || dirty.cluster() || !dirty.nodes().isEmpty())) {
+      return plan.build();
+    }
+    var claimed = new HashSet<Subject>();
+    ClaimHolders.of(state).forEach(node -> claimed.addAll(subjects(node.getVolumeClaimsList())));
+    var tried = new HashSet<Subject>();
+    var saved = new HashSet<Subject>();
+    var history = 0;
+    var unused = 0;
+    for (var job :
+        jobs.values().stream().filter(VolumeJobs::isFinished).sorted(LAST_ENDED_FIRST).toList()) {
+      var subjects = backedUp(state, job, claimed);
+      var isLatest = tried.addAll(subjects);
+      isLatest |= job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE && saved.addAll(subjects);
+      var isUsed = subjects.stream().anyMatch(subject -> isUsed(state, subject));
+      if (isAwaited(state, job) || (isLatest && (isUsed || ++unused <= UNUSED_MAX))) {
+        continue;
+      }
+      var end = new Wait(Times.instant(job.getPhaseSince()), HISTORY).end(now);
+      if (++history <= HISTORY_MAX && now.isBefore(end)) {
+        plan.wake(new DirtyKey.OfVolumeJobs(), end);
+      } else {
+        plan.remove(job);
+      }
+    }
+    return plan.build();
+  }
+
+  private static boolean isUsed(ClusterState state, Subject subject) {
+    var service = state.serviceByName(subject.owner);
+    return service != null && !state.tasksOfSlot(service.getId(), subject.slot).isEmpty();
+  }
+
+  /// Whether a node that may return has to undo or complete something on its disk.
+  private static boolean isAwaited(ClusterState state, VolumeJob job) {
+    return (job.hasStoppedAt() || job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP)
+        && Stream.of(job.getSourceNodeId(), job.getTargetNodeId())
+            .anyMatch(id -> VolumeJobs.hasWork(job, id) && ClaimHolders.find(state, id) != null);
+  }
+
+  private static List<Subject> backedUp(ClusterState state, VolumeJob job, Set<Subject> claimed) {
+    if (job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {
+      return List.of();
+    }
+    if (job.getClaimsCount() > 0) {
+      return subjects(job.getClaimsList()).stream().filter(claimed::contains).toList();
+    }
+    var nodeId = job.getSourceNodeId();
+    return state.node(nodeId) == null
+        ? List.of()
+        : job.getVolumesList().stream().map(name -> new Subject(nodeId, name, 0)).toList();
+  }
+
+  private static List<Subject> subjects(List<VolumeClaim> claims) {
+    return claims.stream()
+        .flatMap(
+            claim ->
+                claim.getSlotsList().stream()
+                    .map(slot -> new Subject(claim.getService(), claim.getVolume(), slot)))
+        .toList();
+  }
+}

@@ -1,0 +1,269 @@
+package dev.skein.manager.volume.plan;
+
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Services;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Decides whether a job may begin or be cancelled. Of two jobs for one volume that were allowed at
+/// the same time, the state takes only the first. Made for one state; owned by one thread.
+public final class VolumeJobRules {
+  private final ClusterState state;
+  private final Instant now;
+  private final VolumeTargets targets;
+  private final List<VolumeJob> migrations;
+  private int begun;
+
+  public VolumeJobRules(ClusterState state, Instant now) {
+    this.state = state;
+    this.now = now;
+    this.targets = new VolumeTargets(state);
+    this.migrations = new ArrayList<>(Migrations.unfinished(state));
+  }
+
+  /// Chooses targets. It counts the jobs that were begun here.
+  public VolumeTargets targets() {
+    return targets;
+  }
+
+  /// A new job, to be created in the state.
+  ///
+  /// @param draft has the id, the type, the target and the settings. A restore may name its own
+  ///     volumes and claims; otherwise the job gets those of the group
+  /// @param group on the source. For a restore without a source, on the node with the empty id
+  /// @throws Rejection with a sentence for users
+  public VolumeJob begin(VolumeJob.Builder draft, VolumeGroup group) throws Rejection {
+    if (Features.level(state.cluster()) < Feature.FEATURE_MACHINES_VALUE) {
+      throw Rejection.precondition(
+          "moving and backing up volumes needs a newer skein on all managers: upgrade them first");
+    }
+    if (state.objects(Kinds.VOLUME_JOB).size() + begun >= Kinds.VOLUME_JOB.limit()) {
+      throw Rejection.precondition(
+          "the cluster has its limit of %d jobs on volumes: wait until some have ended",
+          Kinds.VOLUME_JOB.limit());
+    }
+    if (draft.getVolumesCount() == 0) {
+      draft.addAllVolumes(group.volumes());
+    }
+    if (draft.getClaimsCount() == 0) {
+      draft.addAllClaims(group.claims());
+    }
+    var isRestore = draft.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
+    var job =
+        draft
+            .setSourceNodeId(group.nodeId())
+            .setSourceLost(
+                isRestore && !group.nodeId().isEmpty() && VolumeJobs.isLost(state, group.nodeId()))
+            .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
+            .setPhaseSince(Times.timestamp(now))
+            .build();
+    var refusal = otherJob(job);
+    if (refusal == null) {
+      refusal = unfitSource(job);
+    }
+    if (refusal == null) {
+      refusal = obstacle(state, job, group, targets);
+    }
+    if (refusal != null) {
+      throw Rejection.precondition("%s", refusal);
+    }
+    if (changesNode(job)) {
+      targets.reserve(group, job.getTargetNodeId());
+    }
+    begun++;
+    return job;
+  }
+
+  /// A new live migration, to be created in the state. This is the one answer to whether a machine
+  /// can migrate to a node now. Only the free disk space is not in the state.
+  ///
+  /// @param draft has the id and the settings. Without a target, the best one is chosen
+  /// @param avoided nodes to choose only if no other can take the machine
+  /// @throws Rejection with a sentence for users
+  public VolumeJob migrate(VolumeJob.Builder draft, Task task, List<String> avoided)
+      throws Rejection {
+    var group = Migrations.group(state, task);
+    var refusal =
+        draft.getTargetNodeId().isEmpty()
+            ? MigrationRules.whyNot(state, task)
+            : MigrationRules.obstacle(state, task);
+    if (refusal == null) {
+      refusal = busy(task, task.getNodeId());
+    }
+    if (refusal == null && draft.getTargetNodeId().isEmpty()) {
+      Predicate<Node> isFree = node -> busy(task, node.getId()) == null;
+      var best =
+          targets.best(group, Migrations.TYPE, isFree.and(node -> !avoided.contains(node.getId())));
+      best = best == null ? targets.best(group, Migrations.TYPE, isFree) : best;
+      if (best == null) {
+        refusal = refusals(task, group);
+      } else {
+        draft.setTargetNodeId(best.getId());
+      }
+    }
+    refusal = refusal == null ? busy(task, draft.getTargetNodeId()) : refusal;
+    if (refusal != null) {
+      throw Rejection.precondition(
+          "%s can't migrate: %s", Services.replicaName(state, task.getId()), refusal);
+    }
+    var job = begin(draft.setType(Migrations.TYPE).setTaskId(task.getId()), group);
+    migrations.add(job);
+    return job;
+  }
+
+  /// Why the node can't begin a migration of the task now; null if it can.
+  private @Nullable String busy(Task task, String nodeId) {
+    var name = VolumeJobs.nodeName(state, nodeId);
+    if (migrations.stream().filter(job -> VolumeJobs.hasWork(job, nodeId)).count()
+        >= MigrationRules.PER_NODE_MAX) {
+      return "node %s has its limit of %d migrations at a time"
+          .formatted(name, MigrationRules.PER_NODE_MAX);
+    }
+    for (var job : Migrations.of(state, task.getId())) {
+      // A node that is lost has no part in the next migration, and may never return.
+      for (var id : List.of(job.getSourceNodeId(), job.getTargetNodeId())) {
+        if (VolumeJobs.hasWork(job, id) && !VolumeJobs.isLost(state, id)) {
+          return "node %s has not finished %s"
+              .formatted(VolumeJobs.nodeName(state, id), VolumeJobs.describe(state, job));
+        }
+      }
+    }
+    return null;
+  }
+
+  private String refusals(Task task, VolumeGroup group) {
+    return state.nodes().values().stream()
+        .filter(node -> !node.getId().equals(task.getNodeId()))
+        .sorted(Comparator.comparing(node -> MigrationRules.misfit(state, task, node) != null))
+        .limit(DrainPlanner.REFUSALS_MAX)
+        .map(
+            node -> {
+              var refusal = targets.refusal(group, node, Migrations.TYPE);
+              return refusal == null
+                  ? busy(task, node.getId())
+                  : NodeNames.of(node) + ": " + refusal;
+            })
+        .collect(Collectors.joining("; ", "no node can take it now (", ")"));
+  }
+
+  /// The job as it is cancelled.
+  public static VolumeJob cancelled(VolumeJob job, Instant now) throws Rejection {
+    if (!VolumeJobs.isBeforeSwitch(job)) {
+      throw Rejection.precondition(
+          "job %s can't be cancelled: %s",
+          job.getId(),
+          VolumeJobs.isFinished(job) ? "it has ended" : "the new copy is the volume already");
+    }
+    return VolumeJobs.failed(job, VolumeJobs.CANCELLED, now);
+  }
+
+  private @Nullable String otherJob(VolumeJob job) {
+    for (var nodeId : List.of(job.getSourceNodeId(), job.getTargetNodeId())) {
+      var other = VolumeJobs.of(state, nodeId, job.getVolumesList());
+      // A lost node's backup can't change anything, and a job that has switched only waits for it.
+      if (other != null
+          && !(job.getSourceLost()
+              && nodeId.equals(job.getSourceNodeId())
+              && (other.getTargetNodeId().isEmpty() || VolumeJobs.isFinished(other)))) {
+        return "%s has not ended: wait for it, or cancel it"
+            .formatted(VolumeJobs.describe(state, other));
+      }
+    }
+    // Otherwise the target could retire the new copy in place of the old one.
+    for (var other : state.objects(Kinds.VOLUME_JOB).values()) {
+      if (other.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE
+          && changesNode(other)
+          && !Collections.disjoint(other.getVolumesList(), job.getVolumesList())
+          && (other.getSourceNodeId().equals(job.getTargetNodeId())
+              || other.getSourceNodeId().equals(job.getSourceNodeId()))
+          && VolumeJobs.hasWork(other, other.getSourceNodeId())) {
+        return "node %s has yet to retire its copy after %s"
+            .formatted(
+                VolumeJobs.nodeName(state, other.getSourceNodeId()),
+                VolumeJobs.describe(state, other));
+      }
+    }
+    return null;
+  }
+
+  private @Nullable String unfitSource(VolumeJob job) {
+    if (job.getSourceNodeId().isEmpty() || (job.getSourceLost() && changesNode(job))) {
+      return null;
+    }
+    var source = state.node(job.getSourceNodeId());
+    var name = VolumeJobs.nodeName(state, job.getSourceNodeId());
+    if (source == null || NodeStates.isDown(source)) {
+      return "node %s, which has the volume, %s"
+          .formatted(name, source == null ? "was removed" : "is down");
+    }
+    // A source that only gives up its copy runs no program.
+    var isPassive =
+        job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
+            && changesNode(job)
+            && Features.level(source) >= Feature.FEATURE_MACHINES_VALUE;
+    var lack = isPassive ? null : VolumeTargets.lack(source, job.getType());
+    return lack == null ? null : "node %s has the volume, but %s".formatted(name, lack);
+  }
+
+  /// Whether the job gives its volumes to a node that did not have them.
+  static boolean changesNode(VolumeJob job) {
+    return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
+        || Migrations.is(job)
+        || (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
+            && !job.getTargetNodeId().equals(job.getSourceNodeId()));
+  }
+
+  /// Why the job can't go on with the group as it is now; null if it can. The planner asks again
+  /// before it stops the tasks, and before the switch.
+  static @Nullable String obstacle(
+      ClusterState state, VolumeJob job, VolumeGroup group, VolumeTargets targets) {
+    if (!changesNode(job)) {
+      return group.obstacle(
+          VolumeJobs.stopsTasks(job) ? VolumeGroup.Need.STOP : VolumeGroup.Need.READ);
+    }
+    var obstacle = group.obstacle(VolumeGroup.Need.MOVE);
+    if (obstacle != null) {
+      return obstacle;
+    }
+    for (var volume : group.volumes()) {
+      if (!job.getVolumesList().contains(volume)
+          && !(job.getSourceLost() && AnonymousVolumes.isName(volume))) {
+        return "the replicas also need volume %s, which would stay behind".formatted(volume);
+      }
+    }
+    var target = state.node(job.getTargetNodeId());
+    var refusal = target == null ? "it was removed" : targets.refusal(group, target, job.getType());
+    return refusal == null
+        ? null
+        : "node %s can't take %s: %s"
+            .formatted(
+                VolumeJobs.nodeName(state, job.getTargetNodeId()),
+                Migrations.is(job)
+                    ? Services.replicaName(state, job.getTaskId())
+                    : "volume " + String.join(", ", job.getVolumesList()),
+                refusal);
+  }
+}

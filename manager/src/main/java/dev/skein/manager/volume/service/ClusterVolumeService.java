@@ -1,0 +1,309 @@
+package dev.skein.manager.volume.service;
+
+import com.google.protobuf.Empty;
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.fact.Services;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.query.ExecTarget;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.StackBinds;
+import dev.skein.manager.vm.admission.DiskWarnings;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.plan.VolumeJobRules;
+import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.BindQuery;
+import dev.skein.proto.v1.BindReport;
+import dev.skein.proto.v1.ClusterVolume;
+import dev.skein.proto.v1.ClusterVolumeList;
+import dev.skein.proto.v1.ClusterVolumeQuery;
+import dev.skein.proto.v1.ClusterVolumesGrpc;
+import dev.skein.proto.v1.DiscardVolumeRequest;
+import dev.skein.proto.v1.MigrateTaskRequest;
+import dev.skein.proto.v1.MoveVolumeRequest;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.RecoverVolumeRequest;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.proto.v1.VolumeInventory;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobList;
+import dev.skein.proto.v1.VolumeJobQuery;
+import dev.skein.proto.v1.VolumeJobStatus;
+import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.proto.v1.VolumeQuestion;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
+import io.grpc.StatusException;
+import io.grpc.stub.StreamObserver;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/// Lists the volumes of all nodes and their jobs, and begins moves and migrations. Only the leader
+/// can serve it. Each call blocks its own virtual thread.
+public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolumesImplBase {
+  /// For a node that measures or deletes many files.
+  private static final Duration PATIENCE = Duration.ofMinutes(10);
+
+  private static final int JOBS_LISTED_MAX = 1_000;
+
+  private final ClusterStore store;
+  private final Mutations mutations;
+  private final VolumeQueries questions;
+  private final Supplier<Map<String, VolumeProgress>> progress;
+  private final IdSource ids;
+  private final InstantSource clock;
+
+  /// @param progress by the jobs' ids; may block
+  public ClusterVolumeService(
+      ClusterStore store,
+      Mutations mutations,
+      VolumeQueries questions,
+      Supplier<Map<String, VolumeProgress>> progress,
+      IdSource ids,
+      InstantSource clock) {
+    this.store = store;
+    this.mutations = mutations;
+    this.questions = questions;
+    this.progress = progress;
+    this.ids = ids;
+    this.clock = clock;
+  }
+
+  @Override
+  public void list(ClusterVolumeQuery query, StreamObserver<ClusterVolumeList> caller) {
+    Answer.to(caller, () -> list(query));
+  }
+
+  private ClusterVolumeList list(ClusterVolumeQuery query)
+      throws StatusException, InterruptedException {
+    var scope = sight();
+    var state = scope.state();
+    var only = query.getNode().isEmpty() ? null : Lookup.node(state, query.getNode());
+    var members = only == null ? List.copyOf(state.nodes().values()) : List.of(only);
+    var found = questions.inventories(members, List.of(), VolumeFinder.PATIENCE);
+    var nodes = new LinkedHashSet<>(members);
+    if (only == null) {
+      nodes.addAll(ClaimHolders.of(state));
+    }
+    var rows = new VolumeRows(state, scope.isAdmin(), clock.instant());
+    var list = ClusterVolumeList.newBuilder();
+    found.problems().values().forEach(why -> list.addWarnings("volumes may be missing of " + why));
+    nodes.stream()
+        .flatMap(node -> rows.of(node, found.byNode().get(node.getId())).stream())
+        .filter(row -> query.getName().isEmpty() || row.getName().equals(query.getName()))
+        .sorted(
+            Comparator.comparing(ClusterVolume::getName)
+                .thenComparing(ClusterVolume::hasRetired)
+                .thenComparing(ClusterVolume::getNode))
+        .forEach(list::addVolumes);
+    return list.build();
+  }
+
+  @Override
+  public void queryBinds(BindQuery query, StreamObserver<BindReport> caller) {
+    Answer.to(caller, () -> new StackBinds(read(), questions).answer(query));
+  }
+
+  @Override
+  public void move(MoveVolumeRequest request, StreamObserver<VolumeJobList> caller) {
+    Answer.to(caller, () -> move(request));
+  }
+
+  private VolumeJobList move(MoveVolumeRequest request)
+      throws StatusException, InterruptedException {
+    Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
+    var name = request.getName();
+    var draft = MoveRules.draft(request).setId(ids.next());
+    var state = read();
+    var target = Lookup.node(state, request.getTo());
+    var source = new VolumeFinder(questions).find(state, name, request.getFrom(), "--from");
+    draft.setSourceNodeId(source.getId()).setTargetNodeId(target.getId());
+    var job = MoveRules.job(state, draft.build(), name, clock.instant());
+    var measured = inventory(source, job.getVolumesList());
+    var bytes = MoveRules.bytes(read(), job, measured, inventory(target, List.of()));
+    job = job.toBuilder().setBytes(bytes).build();
+    if (!request.getDryRun()) {
+      var _ = mutations.commit(new Move(job, name, clock.instant()));
+    }
+    return VolumeJobList.newBuilder()
+        .addJobs(VolumeJobViews.of(state, job))
+        .addAllWarnings(MoveRules.warnings(job, name))
+        .addAllWarnings(DiskWarnings.ofJob(state, job))
+        .build();
+  }
+
+  @Override
+  public void migrate(MigrateTaskRequest request, StreamObserver<VolumeJobList> caller) {
+    Answer.to(caller, () -> migrate(request));
+  }
+
+  private VolumeJobList migrate(MigrateTaskRequest request)
+      throws StatusException, InterruptedException {
+    Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
+    var state = read();
+    var task = ExecTarget.find(ReadScope.all(state), request.getTask());
+    var named = state.serviceByName(request.getTask());
+    if (named != null
+        && state.tasksOfService(named.getId()).stream().filter(TaskStates::isLive).count() > 1) {
+      throw Rejection.invalid(
+          "service %s has several tasks: name one, as in %s",
+          request.getTask(), Services.replicaName(state, task.getId()));
+    }
+    var to = request.getTo().isEmpty() ? "" : Lookup.node(state, request.getTo()).getId();
+    var asked = request.toBuilder().setTask(task.getId()).setTo(to);
+    var tasks = new TaskFactory(ids);
+    var migration = new TaskMigration(asked.build(), ids.next(), 0, tasks, clock.instant());
+    var decided = migration.decide(state);
+    var job = decided.changes().getFirst().getCreate().getVolumeJob();
+    if (job.getVolumesCount() > 0) {
+      var measured = inventory(Lookup.node(state, job.getSourceNodeId()), job.getVolumesList());
+      var room = inventory(Lookup.node(state, job.getTargetNodeId()), List.of());
+      var bytes = MoveRules.bytes(read(), job, measured, room);
+      asked.setTo(job.getTargetNodeId());
+      migration = new TaskMigration(asked.build(), job.getId(), bytes, tasks, clock.instant());
+    }
+    decided =
+        request.getDryRun() ? migration.decide(state) : mutations.commit(migration).admitted();
+    var created = decided.changes().getFirst().getCreate();
+    var answer = VolumeJobList.newBuilder().addAllWarnings(decided.warnings());
+    if (created.hasTask()) {
+      answer.addAllWarnings(DiskWarnings.ofTask(state, task));
+      answer
+          .getReplacementBuilder()
+          .setTaskId(decided.id())
+          .setTask(Services.replicaName(state, task.getId()))
+          .setSource(VolumeJobs.nodeName(state, task.getNodeId()))
+          .setTarget(VolumeJobs.nodeName(state, created.getTask().getNodeId()));
+      return answer.build();
+    }
+    job = created.getVolumeJob();
+    if (!Migrations.is(job)) {
+      answer.addAllWarnings(MoveRules.warnings(job, job.getVolumes(0)));
+    }
+    return answer.addJobs(VolumeJobViews.of(state, job)).build();
+  }
+
+  private VolumeInventory inventory(Node node, List<String> measure)
+      throws Rejection, InterruptedException {
+    var question = VolumeQuestion.newBuilder();
+    question.getInventoryBuilder().addAllMeasure(measure);
+    return questions
+        .ask(node, question, measure.isEmpty() ? VolumeFinder.PATIENCE : PATIENCE)
+        .getInventory();
+  }
+
+  /// The job keeps the volumes that were measured: it is refused if its replicas have got more.
+  private record Move(VolumeJob checked, String volume, Instant now) implements Mutation.WithRules {
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      var job = MoveRules.job(state, checked.toBuilder().clearClaims().build(), volume, now);
+      return Admitted.of(job.getId(), ChangeSets.create(Kinds.VOLUME_JOB, job));
+    }
+  }
+
+  @Override
+  public void listJobs(VolumeJobQuery query, StreamObserver<VolumeJobList> caller) {
+    Answer.to(caller, () -> jobs(query.getId()));
+  }
+
+  private VolumeJobList jobs(String ref) throws StatusException, InterruptedException {
+    var scope = sight();
+    var state = scope.state();
+    var jobs =
+        ref.isEmpty()
+            ? state.objects(Kinds.VOLUME_JOB).values()
+            : List.of(Lookup.object(state, Kinds.VOLUME_JOB, ref));
+    var progresses = progress.get();
+    var list = VolumeJobList.newBuilder();
+    for (var job : jobs.stream().sorted(VolumeJobs.BY_AGE.reversed()).toList()) {
+      if (list.getJobsCount() < JOBS_LISTED_MAX || !VolumeJobs.isFinished(job)) {
+        var status = VolumeJobViews.of(state, job);
+        var told = progresses.get(job.getId());
+        if (told != null && !status.hasProgress()) {
+          status.setProgress(told);
+        }
+        list.addJobs(scope.isAdmin() ? status : withoutValues(status));
+      }
+    }
+    if (list.getJobsCount() < jobs.size()) {
+      list.addWarnings("%d older jobs are not listed".formatted(jobs.size() - list.getJobsCount()));
+    }
+    return list.build();
+  }
+
+  /// A command may hold a password, and so may what it or a task has printed.
+  private static VolumeJobStatus.Builder withoutValues(VolumeJobStatus.Builder status) {
+    var job = status.clearWaiting().getJobBuilder();
+    if (job.getBackup().getCommandCount() > 0) {
+      job.setMessage(job.getMessage().isEmpty() ? "" : "<hidden>")
+          .getBackupBuilder()
+          .clearCommand();
+      status.getProgressBuilder().clearActivity();
+    }
+    return status;
+  }
+
+  @Override
+  public void cancelJob(VolumeJobQuery query, StreamObserver<VolumeJobList> caller) {
+    Answer.to(
+        caller,
+        () -> jobs(mutations.commit(new Cancel(query.getId(), clock.instant())).admitted().id()));
+  }
+
+  private record Cancel(String ref, Instant now) implements Mutation.WithRules {
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      var job = VolumeJobRules.cancelled(Lookup.object(state, Kinds.VOLUME_JOB, ref), now);
+      return Admitted.of(job.getId(), ChangeSets.update(Kinds.VOLUME_JOB, job));
+    }
+  }
+
+  @Override
+  public void discard(DiscardVolumeRequest request, StreamObserver<Empty> caller) {
+    var question = VolumeQuestion.newBuilder().setDiscard(request.getId());
+    Answer.to(caller, () -> askAsAdmin(request.getNode(), question));
+  }
+
+  @Override
+  public void recover(RecoverVolumeRequest request, StreamObserver<Empty> caller) {
+    var question = VolumeQuestion.newBuilder();
+    question.getRecoverBuilder().setId(request.getId()).setName(request.getName());
+    Answer.to(caller, () -> askAsAdmin(request.getNode(), question));
+  }
+
+  private Empty askAsAdmin(String node, VolumeQuestion.Builder question)
+      throws StatusException, InterruptedException {
+    Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
+    var _ = questions.ask(Lookup.node(read(), node), question, PATIENCE);
+    return Empty.getDefaultInstance();
+  }
+
+  private ReadScope sight() throws StatusException, InterruptedException {
+    var scope = ReadScope.current(read());
+    if (!scope.seesAll()) {
+      throw Rejection.forbidden(
+          "the cluster's volumes are for admins, and for viewers of all stacks");
+    }
+    return scope;
+  }
+
+  private ClusterState read() throws StatusException, InterruptedException {
+    return Answer.await(store.read());
+  }
+}

@@ -1,0 +1,68 @@
+package dev.skein.manager.volume.service;
+
+import dev.skein.manager.fact.Services;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobStatus;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.TreeSet;
+
+/// Shows a job on volumes to users. Pure.
+public final class VolumeJobViews {
+  private VolumeJobViews() {}
+
+  /// The status. It has a progress only if the job waits for a node that is down.
+  public static VolumeJobStatus.Builder of(ClusterState state, VolumeJob job) {
+    var status =
+        VolumeJobStatus.newBuilder()
+            .setJob(job)
+            .setSource(VolumeJobs.nodeName(state, job.getSourceNodeId()))
+            .setTarget(VolumeJobs.nodeName(state, job.getTargetNodeId()));
+    status.setTask(Services.replicaName(state, job.getTaskId()));
+    if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE && job.hasStoppedAt()) {
+      addRestart(state, job, status);
+    }
+    for (var nodeId :
+        List.of(job.getSourceLost() ? "" : job.getSourceNodeId(), job.getTargetNodeId())) {
+      if (!VolumeJobs.isFinished(job) && !nodeId.isEmpty() && VolumeJobs.isLost(state, nodeId)) {
+        var name = VolumeJobs.nodeName(state, nodeId);
+        status
+            .getProgressBuilder()
+            .setActivity("waiting for node %s, which is down".formatted(name));
+      }
+    }
+    return status;
+  }
+
+  private static void addRestart(
+      ClusterState state, VolumeJob job, VolumeJobStatus.Builder status) {
+    var waiting = new TreeSet<String>();
+    var started = new TreeSet<Instant>();
+    for (var claim : job.getClaimsList()) {
+      var service = state.serviceByName(claim.getService());
+      for (var slot : claim.getSlotsList()) {
+        for (var task : state.tasksOfSlot(service == null ? "" : service.getId(), slot)) {
+          var now = task.getStatus();
+          if (TaskStates.isLive(task) && now.getState() == TaskState.TASK_STATE_RUNNING) {
+            started.add(Times.instant(task.getUpdatedAt()));
+          } else if (TaskStates.isLive(task)) {
+            var why = now.getErr().isEmpty() ? now.getMessage() : now.getErr();
+            waiting.add("%s.%d does not run yet: %s".formatted(claim.getService(), slot, why));
+          }
+        }
+      }
+    }
+    status.addAllWaiting(waiting);
+    var stopped = Times.instant(job.getStoppedAt());
+    if (waiting.isEmpty() && !started.isEmpty() && started.last().isAfter(stopped)) {
+      status.setDowntime(Times.proto(Duration.between(stopped, started.last())));
+    }
+  }
+}

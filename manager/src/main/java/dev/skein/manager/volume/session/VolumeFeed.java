@@ -1,0 +1,323 @@
+package dev.skein.manager.volume.session;
+
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_COPYING;
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
+
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.feed.Assignment;
+import dev.skein.manager.session.feed.FeedOutput;
+import dev.skein.manager.session.feed.NodeFeed;
+import dev.skein.manager.session.network.NetworkMembers;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.Features;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AgentMessage;
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeOrders;
+import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.proto.v1.VolumeReport;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Sends each node its orders for the jobs on volumes, and takes its reports. A commit costs
+/// nothing while no node has work.
+///
+/// Not thread-safe: owned by the dispatcher's core.
+public final class VolumeFeed implements NodeFeed {
+  private static final int PORT_MAX = 65_535;
+
+  /// How long a migration may make no progress once its disks are copied. The guest may be paused.
+  private static final Duration STALL_MAX = Duration.ofMinutes(1);
+
+  /// The same before, which includes the pull of the image.
+  private static final Duration COPYING_STALL_MAX = Duration.ofMinutes(10);
+
+  private final FeedOutput output;
+  private final VolumeReportWriter writes = new VolumeReportWriter();
+
+  /// The nodes that have a session, and a program that takes orders.
+  private final Set<String> subscribed = new HashSet<>();
+
+  /// By node: the latest orders of its session.
+  private final Map<String, List<VolumeOrder>> sent = new HashMap<>();
+
+  /// By node: the jobs in which it has work.
+  private final Map<String, Set<String>> jobsOf = new TreeMap<>();
+
+  /// By job, while a node has work in it.
+  private final Map<String, Heard> heard = new HashMap<>();
+
+  /// The nodes whose orders may have changed.
+  private final Set<String> dirty = new TreeSet<>();
+
+  /// By migration that has not switched: when it fails unless a node reports something new. Null
+  /// until the next flush, which knows the time.
+  private final Map<String, @Nullable Instant> stallsAt = new TreeMap<>();
+
+  private ClusterState state;
+
+  /// What only the leader knows of a job.
+  private static final class Heard {
+    private int port;
+    private VolumeReport source = VolumeReport.getDefaultInstance();
+    private VolumeReport target = VolumeReport.getDefaultInstance();
+  }
+
+  public VolumeFeed(FeedOutput output, ClusterState state) {
+    this.output = output;
+    this.state = state;
+    reset(state);
+  }
+
+  @Override
+  public void opened(String nodeId, int featureLevel) {
+    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
+      subscribed.add(nodeId);
+      send(nodeId);
+    }
+  }
+
+  @Override
+  public void closed(String nodeId) {
+    subscribed.remove(nodeId);
+    sent.remove(nodeId);
+  }
+
+  @Override
+  public void received(String nodeId, AgentMessage message) {
+    if (message.hasVolumeReport()) {
+      reported(nodeId, message.getVolumeReport());
+    }
+  }
+
+  @Override
+  public void reset(ClusterState from) {
+    state = from;
+    jobsOf.clear();
+    heard.clear();
+    stallsAt.clear();
+    from.objects(Kinds.VOLUME_JOB).values().forEach(job -> index(null, job));
+  }
+
+  @Override
+  public void committed(Commit commit) {
+    state = commit.after();
+    for (var change : commit.changes()) {
+      var job = change.of(Kinds.VOLUME_JOB);
+      if (job != null) {
+        index(job.before(), job.after());
+      } else if (!change.is(Kinds.TASK)) {
+        // Orders hold the nodes' addresses, and repositories with their secrets.
+        dirty.addAll(jobsOf.keySet());
+      }
+    }
+  }
+
+  /// A job's nodes may change: it passes to a machine that has joined again.
+  private void index(@Nullable VolumeJob before, @Nullable VolumeJob after) {
+    if (before != null) {
+      stallsAt.remove(before.getId());
+      for (var nodeId : busyNodes(before)) {
+        jobsOf.computeIfPresent(
+            nodeId, (_, ids) -> ids.remove(before.getId()) && ids.isEmpty() ? null : ids);
+        dirty.add(nodeId);
+      }
+      if (after == null || busyNodes(after).isEmpty()) {
+        heard.remove(before.getId());
+      }
+    }
+    if (after != null) {
+      if (Migrations.is(after) && VolumeJobs.isBeforeSwitch(after)) {
+        stallsAt.put(after.getId(), null);
+      }
+      for (var nodeId : busyNodes(after)) {
+        jobsOf.computeIfAbsent(nodeId, _ -> new TreeSet<>()).add(after.getId());
+        heard.putIfAbsent(after.getId(), new Heard());
+        dirty.add(nodeId);
+      }
+    }
+  }
+
+  private static List<String> busyNodes(VolumeJob job) {
+    return Stream.of(job.getSourceNodeId(), job.getTargetNodeId())
+        .filter(nodeId -> VolumeJobs.hasWork(job, nodeId))
+        .toList();
+  }
+
+  /// Takes a report, unless it is about another phase or about a job of other nodes.
+  private void reported(String nodeId, VolumeReport told) {
+    var job = state.objects(Kinds.VOLUME_JOB).get(told.getJobId());
+    var known = heard.get(told.getJobId());
+    if (job == null
+        || known == null
+        || told.getPhase() != job.getPhase()
+        || !VolumeJobs.hasWork(job, nodeId)) {
+      return;
+    }
+    var report = VolumeReportSanitizer.report(told, job, runsRestic(job, nodeId));
+    if (!report.equals(known.target) && !report.equals(known.source)) {
+      stallsAt.replace(job.getId(), null);
+    }
+    if (nodeId.equals(job.getTargetNodeId())) {
+      known.target = report;
+    } else {
+      known.source = report;
+      if (told.getPort() > 0 && told.getPort() <= PORT_MAX) {
+        known.port = told.getPort();
+        dirty.add(job.getTargetNodeId());
+      }
+    }
+    writes.add(nodeId, report);
+  }
+
+  /// The progress of the jobs in their present phases, by their ids.
+  public Map<String, VolumeProgress> progress() {
+    var all = new HashMap<String, VolumeProgress>();
+    heard.forEach(
+        (id, known) -> {
+          var phase = job(id).getPhase();
+          Stream.of(known.target, known.source)
+              .filter(report -> report.getPhase() == phase && !report.getDone())
+              .filter(report -> !report.getProgress().getActivity().isEmpty())
+              .findFirst()
+              .ifPresent(report -> all.put(id, report.getProgress()));
+        });
+    return all;
+  }
+
+  /// Sends the orders that have changed, and proposes what the nodes have reported.
+  @Override
+  public void flush(Instant now) {
+    dirty.stream().filter(subscribed::contains).forEach(this::send);
+    dirty.clear();
+    stallsAt.replaceAll(
+        (id, at) -> at != null && now.isBefore(at) ? at : nextStall(job(id), at != null, now));
+    writes.propose(state, output, now);
+  }
+
+  private Instant nextStall(VolumeJob job, boolean hasStalled, Instant now) {
+    var limit = job.getPhase() == VOLUME_JOB_PHASE_COPYING ? COPYING_STALL_MAX : STALL_MAX;
+    if (hasStalled) {
+      var error = "no progress for %d s".formatted(limit.toSeconds());
+      var failure = VolumeReport.newBuilder().setJobId(job.getId()).setPhase(job.getPhase());
+      writes.add(job.getSourceNodeId(), failure.setError(error).build());
+    }
+    return now.plus(limit);
+  }
+
+  @Override
+  public void proposalFailed(long proposal, Instant now) {
+    writes.failed(proposal, now);
+  }
+
+  @Override
+  public @Nullable Instant wakeAt() {
+    var first = writes.wakeAt();
+    for (var at : stallsAt.values()) {
+      first = Times.earlier(first, at);
+    }
+    return first;
+  }
+
+  /// Sends a node its orders, unless its session has had the same.
+  private void send(String nodeId) {
+    var orders = new ArrayList<VolumeOrder>();
+    for (var id : jobsOf.getOrDefault(nodeId, Set.of())) {
+      var job = job(id);
+      var order = order(job, nodeId);
+      try {
+        if (runsRestic(job, nodeId)) {
+          order.setRepository(RepositoryCredentials.of(state, job.getBackup().getRepository()));
+        }
+      } catch (Rejection lacking) {
+        // A backup that is done must unseal its volumes all the same.
+        if (VolumeJobs.isBeforeSwitch(job)) {
+          var failure = VolumeReport.newBuilder().setJobId(id).setPhase(job.getPhase());
+          writes.add(nodeId, failure.setError(lacking.getMessage()).build());
+          continue;
+        }
+      }
+      orders.add(order.build());
+    }
+    if (!orders.equals(sent.put(nodeId, orders))) {
+      var message = VolumeOrders.newBuilder().setIndex(state.index()).addAllOrders(orders);
+      output.send(nodeId, DispatcherMessage.newBuilder().setVolumeOrders(message));
+    }
+  }
+
+  private VolumeOrder.Builder order(VolumeJob job, String nodeId) {
+    var order = VolumeOrder.newBuilder().setJob(job);
+    order.setRestartsEarly(Features.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE);
+    var source = state.node(job.getSourceNodeId());
+    order.setSourceName(VolumeJobs.nodeName(state, job.getSourceNodeId()));
+    order.setTargetName(VolumeJobs.nodeName(state, job.getTargetNodeId()));
+    if (source != null
+        && nodeId.equals(job.getTargetNodeId())
+        && (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE || Migrations.is(job))) {
+      order.setSourceAddr(source.getStatus().getAddr());
+      order.setSourcePort(Objects.requireNonNull(heard.get(job.getId())).port);
+    }
+    if (Migrations.is(job)) {
+      addMachine(order, job, nodeId);
+    }
+    return order;
+  }
+
+  private void addMachine(VolumeOrder.Builder order, VolumeJob job, String nodeId) {
+    var source = state.node(job.getSourceNodeId());
+    var target = state.node(job.getTargetNodeId());
+    order.setSourceDataAddr(source == null ? "" : NetworkMembers.dataPathAddr(source));
+    order.setTargetDataAddr(target == null ? "" : NetworkMembers.dataPathAddr(target));
+    var task = state.task(job.getTaskId());
+    if (task != null && nodeId.equals(job.getTargetNodeId()) && !VolumeJobs.isFinished(job)) {
+      var assigned = Assignment.full(state, Migrations.onTarget(task, job));
+      order
+          .setTask(assigned.getTask())
+          .setTaskSpec(assigned.getSpec())
+          .addAllTaskPorts(assigned.getPortsList())
+          .setServiceName(assigned.getServiceName());
+    }
+  }
+
+  /// Whether the node has yet to run restic in the job's present phase. In DONE, a backup prunes.
+  private static boolean runsRestic(VolumeJob job, String nodeId) {
+    var phase = job.getPhase();
+    return switch (job.getType()) {
+      case VOLUME_JOB_TYPE_BACKUP ->
+          job.getSourceDone() != phase
+              && (phase == VOLUME_JOB_PHASE_COPYING
+                  || phase == VOLUME_JOB_PHASE_FINISHING
+                  || phase == VOLUME_JOB_PHASE_DONE);
+      case VOLUME_JOB_TYPE_RESTORE ->
+          nodeId.equals(job.getTargetNodeId())
+              && job.getTargetDone() != phase
+              && phase == VOLUME_JOB_PHASE_COPYING;
+      default -> false;
+    };
+  }
+
+  private VolumeJob job(String id) {
+    return Objects.requireNonNull(state.objects(Kinds.VOLUME_JOB).get(id));
+  }
+}

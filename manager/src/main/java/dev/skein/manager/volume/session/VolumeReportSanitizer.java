@@ -1,0 +1,98 @@
+package dev.skein.manager.volume.session;
+
+import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.model.Mounts;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.NodeVolumeNames;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.proto.v1.VolumeReport;
+import dev.skein.proto.v1.VolumeSnapshot;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Consumer;
+
+/// As [Intake], for reports about jobs on volumes.
+public final class VolumeReportSanitizer {
+  private static final int MESSAGE_CHARS = 1_024;
+
+  /// Room for the names of a node's volumes in its description.
+  public static final int NAMES_CHARS = 16 << 10;
+
+  private VolumeReportSanitizer() {}
+
+  /// The volumes with data get the room first.
+  public static NodeVolumeNames names(NodeVolumeNames told) {
+    var taken = NodeVolumeNames.newBuilder();
+    var room = take(told.getWithDataList(), NAMES_CHARS, taken::addWithData);
+    room = take(told.getWithoutDataList(), room, taken::addWithoutData);
+    return taken.setIncomplete(room < 0).build();
+  }
+
+  private static int take(List<String> names, int room, Consumer<String> add) {
+    var left = room;
+    for (var name : names) {
+      left -= name.length();
+      if (left >= 0 && Mounts.isName(name)) {
+        add.accept(name);
+      }
+    }
+    return left;
+  }
+
+  /// The report with only what its node may say about the job.
+  static VolumeReport report(VolumeReport told, VolumeJob job, boolean runsRestic) {
+    var intake = new Intake();
+    var taken =
+        VolumeReport.newBuilder()
+            .setJobId(job.getId())
+            .setPhase(job.getPhase())
+            .setDone(told.getDone())
+            .setError(sentence(intake, told.getError()))
+            .setWarning(sentence(intake, told.getWarning()))
+            .setBytes(intake.amount("size", told.getBytes()));
+    var progress = told.getProgress();
+    taken
+        .getProgressBuilder()
+        .setActivity(sentence(intake, progress.getActivity()))
+        .setBytesDone(intake.amount("progress", progress.getBytesDone()))
+        .setBytesTotal(intake.amount("progress", progress.getBytesTotal()));
+    if (Migrations.is(job)) {
+      taken.addAllTaskPorts(intake.ports(told.getTaskPortsList()));
+    }
+    if (Migrations.is(job) && told.hasPause()) {
+      var seconds = Math.clamp(told.getPause().getSeconds(), 0, Integer.MAX_VALUE);
+      var nanos = Math.max(0, told.getPause().getNanos());
+      taken.setPause(Times.proto(Duration.ofSeconds(seconds, nanos)));
+    }
+    if (progress.hasFrozen()) {
+      taken.getProgressBuilder().setFrozen(progress.getFrozen());
+    }
+    if (runsRestic) {
+      taken.setCopied(told.getCopied() && job.hasStoppedAt());
+      taken.setResticId(intake.line("id", told.getResticId(), Intake.WORD_CHARS));
+    }
+    if (runsRestic && job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {
+      job.getSnapshotsList().forEach(wanted -> taken.addSnapshots(made(intake, wanted, told)));
+    }
+    return taken.build();
+  }
+
+  /// The job says whose snapshot it is, which the retention goes by. The node adds the id and time.
+  private static VolumeSnapshot made(Intake intake, VolumeSnapshot wanted, VolumeReport told) {
+    for (var each : told.getSnapshotsList()) {
+      if (each.getVolume().equals(wanted.getVolume()) && Intake.isTime(each.getTime())) {
+        return wanted.toBuilder()
+            .setId(intake.line("id", each.getId(), Intake.WORD_CHARS))
+            .setTime(Times.timestamp(Times.instant(each.getTime())))
+            .build();
+      }
+    }
+    return wanted;
+  }
+
+  private static String sentence(Intake intake, String told) {
+    return intake.line("message", told.replace('\n', ' '), MESSAGE_CHARS);
+  }
+}

@@ -1,0 +1,67 @@
+package dev.skein.manager.volume.state;
+
+import dev.skein.model.Features;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Repository;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+
+/// How the checks of a repository stand at one time. Pure.
+public record RepositoryHealth(Repository repository, Instant now) {
+  private static final Duration INTERVAL = Duration.ofDays(7);
+
+  /// A failed check is repeated after this time, and a check that is later by it is overdue.
+  private static final Duration GRACE = Duration.ofHours(6);
+
+  /// Leaves out the repositories that no node has opened yet. Empty if the cluster is too old.
+  public static List<RepositoryHealth> all(ClusterState state, Instant now) {
+    return Features.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE
+        ? List.of()
+        : state.objects(Kinds.REPOSITORY).values().stream()
+            .filter(it -> !it.getResticId().isEmpty())
+            .map(it -> new RepositoryHealth(it, now))
+            .toList();
+  }
+
+  public String name() {
+    return repository.getSpec().getName();
+  }
+
+  public boolean isDue() {
+    return isDueFor(Duration.ZERO);
+  }
+
+  private boolean isDueFor(Duration delay) {
+    var spec = repository.getSpec();
+    var interval = spec.hasCheckInterval() ? Times.duration(spec.getCheckInterval()) : INTERVAL;
+    var pause =
+        !repository.getCheckError().isEmpty() && GRACE.compareTo(interval) < 0 ? GRACE : interval;
+    var last = repository.hasCheckedAt() ? repository.getCheckedAt() : repository.getCreatedAt();
+    return interval.isPositive() && !now.isBefore(Times.instant(last).plus(pause).plus(delay));
+  }
+
+  public BackupStates.Health health() {
+    if (!repository.getCheckError().isEmpty()) {
+      return BackupStates.Health.FAILED;
+    }
+    return isDueFor(GRACE) ? BackupStates.Health.OVERDUE : BackupStates.Health.OK;
+  }
+
+  /// Explains a failed or overdue check to an admin.
+  public String problem() {
+    var what =
+        repository.getCheckError().isEmpty()
+            ? "is overdue"
+            : "failed at %s: %s"
+                .formatted(
+                    Times.instant(repository.getCheckedAt()).truncatedTo(ChronoUnit.SECONDS),
+                    repository.getCheckError());
+    return "The check of repository %1$s %2$s. Run \"skein volume repository check %1$s\"."
+        .formatted(name(), what);
+  }
+}

@@ -1,0 +1,314 @@
+package dev.skein.manager.volume.state;
+
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.volume.state.VolumeLocator.Home;
+import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.Mode;
+import dev.skein.model.NodePaths;
+import dev.skein.model.NodeStates;
+import dev.skein.model.SharedVolumes;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Revisions;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Finds data for the replicas that have no claim of their own: in the claims of other services,
+/// and in the lists of volumes that the nodes report. Made for one state and one service.
+public final class UnclaimedVolumes {
+  private final ClusterState state;
+  private final Service service;
+  private final TaskSpec spec;
+  private final Predicate<Node> allowed;
+  private final String name;
+  private final boolean isInProject;
+  private final Map<String, List<Home>> holders = new HashMap<>();
+
+  /// Prepares the search for the tasks of one revision, whose constraints `allowed` tests.
+  public UnclaimedVolumes(
+      ClusterState state, Service service, TaskSpec spec, Predicate<Node> allowed) {
+    this.state = state;
+    this.service = service;
+    this.spec = spec;
+    this.allowed = allowed;
+    name = service.getSpec().getName();
+    isInProject = Stacks.isInProject(state, service);
+  }
+
+  /// The homes of the service's replicas by slot: their own, and those found for the others.
+  public Map<Integer, Home> homes() {
+    var own = VolumeLocator.of(state, service, spec, allowed);
+    var sources = sources();
+    var reporters = isInProject ? ClaimHolders.of(state) : new ArrayList<Node>();
+    reporters.removeIf(node -> !hasAnonymousData(node) || !allowed.test(node));
+    if (sources.isEmpty() && reporters.isEmpty()) {
+      return own;
+    }
+    var homes = new HashMap<>(own);
+    var taken = new HashSet<String>();
+    own.values().forEach(home -> taken.add(home.node().getId()));
+    var slots = openSlots(own.keySet(), taken);
+    // The successor of a service gets each slot's data, before any slot takes what is left.
+    for (var matching : List.of(true, false)) {
+      for (var slot : slots) {
+        var home = homes.containsKey(slot) ? null : find(sources, slot, matching, own, taken);
+        if (home != null) {
+          homes.put(slot, home);
+          taken.add(home.node().getId());
+        }
+      }
+    }
+    for (var node : reporters) {
+      for (var slot : slots) {
+        VolumeLocator.anonymous(service, slot, withData(node))
+            .forEach(source -> homes.putIfAbsent(slot, home(node, source)));
+      }
+    }
+    return homes;
+  }
+
+  private boolean hasAnonymousData(Node node) {
+    return withData(node).stream().anyMatch(volume -> AnonymousVolumes.isOf(volume, name));
+  }
+
+  /// The volumes and paths of the service, with their placeholders.
+  public List<String> sources() {
+    var sources = new ArrayList<>(VolumeLocator.volumesOf(spec));
+    if (isInProject) {
+      sources.addAll(NodePaths.of(spec).keySet());
+    }
+    // Each node has its own data under a name that depends on the node.
+    sources.removeIf(source -> source.contains("{{") && source.contains(".Node"));
+    return sources;
+  }
+
+  /// The slots that need a home. Adds the nodes of the other slots to `taken`.
+  private List<Integer> openSlots(Set<Integer> homed, Set<String> taken) {
+    var slots = new ArrayList<Integer>();
+    if (service.getSpec().getVolumeRoaming() || Mode.of(service.getSpec()).isPerNode()) {
+      return slots;
+    }
+    var count = Math.min(SharedVolumes.tasks(service.getSpec()), VolumeLocator.SLOT_MAX);
+    var placed = new HashSet<>(homed);
+    for (var task : state.tasksOfService(service.getId())) {
+      if (TaskStates.isLive(task) && task.getSlot() <= VolumeLocator.SLOT_MAX) {
+        count = Math.max(count, task.getSlot());
+        if (Revisions.isCurrent(service, task) && !task.getNodeId().isEmpty()) {
+          taken.add(task.getNodeId());
+          // A start-first successor must find the data too, so only a lone task closes its slot.
+          if (Lineage.of(state, Slot.of(task)).filling().size() == 1) {
+            placed.add(task.getSlot());
+          }
+        }
+      }
+    }
+    // A restore is about to bring these slots their data.
+    VolumeJobs.unfinished(state).stream()
+        .flatMap(job -> job.getClaimsList().stream())
+        .filter(claim -> claim.getService().equals(name))
+        .forEach(claim -> placed.addAll(claim.getSlotsList()));
+    for (var slot = 1; slot <= count; slot++) {
+      if (!placed.contains(slot)) {
+        slots.add(slot);
+      }
+    }
+    return slots;
+  }
+
+  /// @param matching whether only another service's claim for the same slot counts
+  private @Nullable Home find(
+      List<String> sources, int slot, boolean matching, Map<Integer, Home> own, Set<String> taken) {
+    for (var source : sources) {
+      var isPerSlot = source.contains("{{") && source.contains(".Task.Slot");
+      var staysTogether = NodePaths.isPath(source) && !SharedVolumes.spreads(service.getSpec());
+      // A service that has its data does not look for more when it grows.
+      if (!isPerSlot && !own.isEmpty() && (staysTogether || !matching)) {
+        continue;
+      }
+      for (var home : holders(source, slot)) {
+        var isFree = isPerSlot || staysTogether || !taken.contains(home.node().getId());
+        var matches = home.claim().getSlotsList().contains(slot) && (isPerSlot || !staysTogether);
+        if (isFree && (matches || !matching)) {
+          return home;
+        }
+      }
+    }
+    return null;
+  }
+
+  /// The nodes that have data in a volume or path of a slot, the best first. Where other services
+  /// use the data, only their nodes count.
+  public List<Home> holders(String source, int slot) {
+    var volume = VolumeGroup.name(state, "", service, source, slot);
+    return holders.computeIfAbsent(volume, _ -> search(source, volume));
+  }
+
+  private List<Home> search(String source, String volume) {
+    var used = new ArrayList<Home>();
+    var left = new ArrayList<Home>();
+    for (var node : ClaimHolders.of(state)) {
+      var claims = node.getVolumeClaimsList().stream().filter(it -> covers(node, it, volume));
+      var others = claims.filter(claim -> !claim.getService().equals(name)).toList();
+      var hasData = withData(node).contains(volume);
+      if ((others.isEmpty() && !hasData) || !allowed.test(node)) {
+        continue;
+      }
+      var inUse = others.stream().filter(claim -> user(claim) != null).toList();
+      if (inUse.stream().anyMatch(this::isOfSharer)) {
+        return List.of();
+      } else if (!inUse.isEmpty()) {
+        inUse.stream()
+            .filter(claim -> isFollowed(claim, hasData))
+            .findFirst()
+            .ifPresent(claim -> used.add(home(node, source, claim)));
+      } else if (!others.isEmpty() && (hasData || !isListed(node, volume))) {
+        left.add(home(node, source, others.getLast()));
+      } else if (hasData && !isOfGlobalService(node, volume)) {
+        left.add(home(node, source));
+      }
+    }
+    var found = used.isEmpty() ? left : used;
+    found.sort(Comparator.comparing((Home home) -> !takesTasks(home.node())));
+    return found;
+  }
+
+  private boolean covers(Node node, VolumeClaim claim, String volume) {
+    if (NodePaths.isPath(volume) != NodePaths.isPath(claim.getVolume())) {
+      return false;
+    }
+    var slots = claim.getVolume().contains("{{") ? claim.getSlotsList() : List.of(1);
+    return slots.stream()
+        .map(slot -> VolumeGroup.name(state, node.getId(), claim, slot))
+        .anyMatch(claimed -> NodePaths.overlap(claimed, volume));
+  }
+
+  /// The service that still mounts what it has claimed; null if there is none.
+  private @Nullable Service user(VolumeClaim claim) {
+    var other = state.serviceByName(claim.getService());
+    return other != null && VolumeLocator.mounts(other, claim.getVolume()) ? other : null;
+  }
+
+  /// A stack that only Docker's client has deployed may rely on a volume for each node.
+  private boolean isFollowed(VolumeClaim claim, boolean hasData) {
+    var other = user(claim);
+    var stack = Stacks.owner(Kinds.SERVICE, service);
+    return other != null
+        && !other.getSpec().getVolumeRoaming()
+        && (hasData || NodePaths.isPath(claim.getVolume()) || writes(other, claim.getVolume()))
+        && (isInProject || stack.isEmpty() || !stack.equals(Stacks.owner(Kinds.SERVICE, other)));
+  }
+
+  private static boolean writes(Service other, String source) {
+    return other.getSpec().getTaskTemplate().getContainerSpec().getMountsList().stream()
+        .anyMatch(mount -> mount.getSource().equals(source) && !mount.getReadOnly());
+  }
+
+  /// The scheduler places the services of a project that have [SharedVolumes] as a group.
+  private boolean isOfSharer(VolumeClaim claim) {
+    var other = user(claim);
+    return isInProject
+        && other != null
+        && Stacks.owner(Kinds.SERVICE, other).equals(Stacks.owner(Kinds.SERVICE, service))
+        && new SharedVolumes(List.of(service.getSpec(), other.getSpec())).group(name).size() > 1;
+  }
+
+  private boolean isOfGlobalService(Node node, String volume) {
+    return state.tasksOfNode(node.getId()).stream()
+        .filter(task -> task.getSlot() == 0 && TaskStates.isLive(task))
+        .anyMatch(task -> VolumeGroup.volumesOf(state, task, node.getId()).contains(volume));
+  }
+
+  /// Whether the node's list would show data in the volume. A claim outlives `volume rm`.
+  private boolean isListed(Node node, String volume) {
+    var description = node.getDescription();
+    return description.hasVolumes()
+        && !description.getVolumes().getIncomplete()
+        && !NodePaths.isPath(volume)
+        && !description.getVolumes().getWithoutDataList().contains(volume);
+  }
+
+  private static boolean takesTasks(Node node) {
+    var availability = node.getSpec().getAvailability();
+    return !NodeStates.isDown(node)
+        && availability != NodeAvailability.NODE_AVAILABILITY_DRAIN
+        && availability != NodeAvailability.NODE_AVAILABILITY_PAUSE;
+  }
+
+  private List<String> withData(Node node) {
+    var names = node.getDescription().getVolumes().getWithDataList();
+    // The heir of a node lists the same disk.
+    return names.isEmpty() || ClaimHolders.heir(state, node) == null ? names : List.of();
+  }
+
+  private Home home(Node node, String source) {
+    return home(node, source, VolumeClaim.getDefaultInstance());
+  }
+
+  private Home home(Node node, String source, VolumeClaim found) {
+    return new Home(node, found.toBuilder().setService(name).setVolume(source).build());
+  }
+
+  /// The members that a task without a home should try first, because they have one of its volumes,
+  /// although with no data that is known of. The node of the slot's last task comes first.
+  public List<Node> preferred(Task task) {
+    var volumes =
+        VolumeLocator.volumesOf(spec).stream()
+            .map(source -> VolumeGroup.name(state, "", service, source, task.getSlot()))
+            .toList();
+    if (volumes.isEmpty() && !isInProject) {
+      return List.of();
+    }
+    var last =
+        state.tasksOfSlot(service.getId(), task.getSlot()).stream()
+            .filter(each -> !Lineage.wasNeverAssigned(each))
+            .max(Comparator.comparing(Task::getCreatedAt, Times::compare))
+            .map(Task::getNodeId)
+            .orElse("");
+    var declaresOne =
+        isInProject
+            && spec.getContainerSpec().getMountsList().stream()
+                .anyMatch(AnonymousVolumes::isAnonymous);
+    // Several replicas that each make a volume of one name are there to be spread.
+    var seeksNamed = last.isEmpty() && !service.getSpec().getVolumeRoaming();
+    var isAlone = SharedVolumes.tasks(service.getSpec()) == 1;
+    var nodes = new ArrayList<Node>();
+    for (var node : state.nodes().values()) {
+      var listed = node.getDescription().getVolumes();
+      if (listed.getSerializedSize() == 0 && !node.getId().equals(last)) {
+        continue;
+      }
+      var names =
+          Stream.concat(listed.getWithDataList().stream(), listed.getWithoutDataList().stream())
+              .toList();
+      if ((declaresOne && node.getId().equals(last))
+          || (isInProject && !VolumeLocator.anonymous(service, task.getSlot(), names).isEmpty())
+          || (seeksNamed
+              && isAlone
+              && volumes.stream().anyMatch(listed.getWithoutDataList()::contains))) {
+        nodes.add(node);
+      }
+    }
+    nodes.sort(
+        Comparator.comparing((Node node) -> !node.getId().equals(last))
+            .thenComparingInt(node -> state.tasksOfNode(node.getId()).size()));
+    return nodes;
+  }
+}

@@ -1,0 +1,193 @@
+package dev.skein.manager.volume.state;
+
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Services;
+import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.BackupConsistency;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.Claims;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// What follows from the moves, backups and restores of volumes in a state. Pure.
+public final class VolumeJobs {
+  /// Oldest first.
+  public static final Comparator<VolumeJob> BY_AGE =
+      Comparator.comparing(VolumeJob::getCreatedAt, Times::compare).thenComparing(VolumeJob::getId);
+
+  /// How long the source of a move keeps its old copy, unless a user says otherwise.
+  public static final Duration KEEP_OLD = Duration.ofHours(24);
+
+  /// The message of a job that a user has cancelled.
+  public static final String CANCELLED = "cancelled";
+
+  private VolumeJobs() {}
+
+  public static boolean isFinished(VolumeJob job) {
+    return job.getPhaseValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_DONE_VALUE;
+  }
+
+  /// Whether the job can still be undone.
+  public static boolean isBeforeSwitch(VolumeJob job) {
+    return job.getPhaseValue() < VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE;
+  }
+
+  /// Whether the job has a phase STOPPING, or is a migration.
+  public static boolean stopsTasks(VolumeJob job) {
+    return job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
+        || job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP;
+  }
+
+  /// The unfinished jobs, oldest first. Costs nothing for the finished ones.
+  public static List<VolumeJob> unfinished(ClusterState state) {
+    return claiming(state).filter(job -> !isFinished(job)).toList();
+  }
+
+  private static Stream<VolumeJob> claiming(ClusterState state) {
+    return state.claims().valuesWithPrefix(Claims.VOLUMES).stream()
+        .distinct()
+        .map(id -> Objects.requireNonNull(state.objects(Kinds.VOLUME_JOB).get(id)))
+        .sorted(BY_AGE);
+  }
+
+  /// The job that has one of a node's volumes, as source or target; null if none has.
+  public static @Nullable VolumeJob of(ClusterState state, String nodeId, List<String> volumes) {
+    return volumes.stream()
+        .flatMap(name -> Stream.of(Claims.lostVolume(nodeId, name), Claims.volume(nodeId, name)))
+        .map(state.claims()::get)
+        .filter(Objects::nonNull)
+        .findFirst()
+        .map(state.objects(Kinds.VOLUME_JOB)::get)
+        .orElse(null);
+  }
+
+  /// The jobs during which no task with their volumes may start. A target that is lost after the
+  /// switch holds nothing: its replicas wait for it like all that have their data there.
+  public static List<VolumeJob> holding(ClusterState state) {
+    return claiming(state)
+        .filter(job -> job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
+        .filter(job -> !job.getUploading())
+        .filter(job -> !isFinished(job) || !isLost(state, job.getTargetNodeId()))
+        .toList();
+  }
+
+  /// Whether any volumes are on their way from the node.
+  public static boolean isMovingFrom(ClusterState state, String nodeId) {
+    return unfinished(state).stream()
+        .anyMatch(
+            job ->
+                job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
+                    && job.getSourceNodeId().equals(nodeId));
+  }
+
+  /// Whether a drain lets the node's replicas with volumes run until their moves.
+  public static boolean keepsReplicas(ClusterState state, Node node, Instant now) {
+    var spec = node.getSpec();
+    return spec.getMoveVolumes()
+        && !node.getStatus().getShuttingDown()
+        && (now.isBefore(Times.instant(node.getDrainStartedAt()).plus(Defaults.drainDeadline(spec)))
+            || isMovingFrom(state, node.getId()));
+  }
+
+  /// Whether the node is down or has been removed.
+  public static boolean isLost(ClusterState state, String nodeId) {
+    var node = state.node(nodeId);
+    return node == null || NodeStates.isDown(node);
+  }
+
+  /// Whether the task mounts one of the job's volumes, if it runs on one of the job's nodes.
+  public static boolean concerns(ClusterState state, VolumeJob job, Task task) {
+    return !Collections.disjoint(
+        VolumeGroup.volumesOf(state, task, job.getSourceNodeId()), job.getVolumesList());
+  }
+
+  /// Whether a job on the node that has ended may have created the task, in place of one that it
+  /// stopped. The phases don't tell, because a task and its job are not committed together.
+  public static boolean hasCreated(ClusterState state, Task task, String nodeId) {
+    return state.objects(Kinds.VOLUME_JOB).values().stream()
+        .filter(job -> nodeId.equals(job.getSourceNodeId()) || nodeId.equals(job.getTargetNodeId()))
+        .filter(
+            job ->
+                (isFinished(job) || job.getUploading())
+                    && stopsTasks(job)
+                    && job.getType() != VolumeJobType.VOLUME_JOB_TYPE_MIGRATION)
+        .filter(job -> Times.compare(job.getCreatedAt(), task.getCreatedAt()) <= 0)
+        .filter(job -> Times.compare(task.getCreatedAt(), job.getUpdatedAt()) <= 0)
+        .anyMatch(job -> concerns(state, job, task));
+  }
+
+  /// The tasks on the source that mount the job's volumes and have not ended.
+  public static List<Task> tasksOf(ClusterState state, VolumeJob job) {
+    return state.tasksOfNode(job.getSourceNodeId()).stream()
+        .filter(task -> !TaskStates.isTerminal(task.getStatus().getState()))
+        .filter(task -> !Lineage.wasNeverAssigned(task) && concerns(state, job, task))
+        .toList();
+  }
+
+  /// Whether the node needs the job among its orders: the job is unfinished, or the node has not
+  /// completed its last step. In DONE, that is the work of SWITCHING for a node that was away.
+  public static boolean hasWork(VolumeJob job, String nodeId) {
+    var isSource = !nodeId.isEmpty() && nodeId.equals(job.getSourceNodeId());
+    var isTarget = !nodeId.isEmpty() && nodeId.equals(job.getTargetNodeId());
+    if (!isFinished(job)) {
+      return isSource || isTarget;
+    }
+    var last =
+        job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE && !job.getTargetNodeId().isEmpty()
+            ? VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE
+            : job.getPhaseValue();
+    return (isSource && job.getSourceDoneValue() < last)
+        || (isTarget && job.getTargetDoneValue() < last);
+  }
+
+  /// The job in another phase.
+  public static VolumeJob.Builder entering(VolumeJob job, VolumeJobPhase phase, Instant now) {
+    return job.toBuilder().setPhase(phase).setPhaseSince(Times.timestamp(now));
+  }
+
+  /// The job as it is undone. It must be [before the switch][#isBeforeSwitch].
+  public static VolumeJob failed(VolumeJob job, String reason, Instant now) {
+    return entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_FAILED, now).setMessage(reason).build();
+  }
+
+  /// A node's name, or its id if it is forgotten.
+  public static String nodeName(ClusterState state, String nodeId) {
+    var node = ClaimHolders.find(state, nodeId);
+    return node == null ? nodeId : NodeNames.of(node);
+  }
+
+  /// For example `the move of volume data to node w2 (job ID)`.
+  public static String describe(ClusterState state, VolumeJob job) {
+    var volumes = String.join(", ", job.getVolumesList());
+    return "the %s%s (job %s)"
+        .formatted(
+            switch (job.getType()) {
+              case VOLUME_JOB_TYPE_MIGRATION ->
+                  "migration of " + Services.replicaName(state, job.getTaskId());
+              case VOLUME_JOB_TYPE_BACKUP -> "backup of volume " + volumes;
+              case VOLUME_JOB_TYPE_RESTORE -> "restore of volume " + volumes;
+              case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED ->
+                  "move of volume " + volumes;
+            },
+            job.getTargetNodeId().isEmpty()
+                ? ""
+                : " to node " + nodeName(state, job.getTargetNodeId()),
+            job.getId());
+  }
+}

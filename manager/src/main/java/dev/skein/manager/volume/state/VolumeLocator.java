@@ -1,0 +1,186 @@
+package dev.skein.manager.volume.state;
+
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.Mounts;
+import dev.skein.model.NodePaths;
+import dev.skein.model.NodeStates;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+
+/// Finds the node to which a replica must return because its data is there. Pure.
+public final class VolumeLocator {
+
+  /// The highest slot that gets a home.
+  public static final int SLOT_MAX = 1_000;
+
+  private static final Pattern PER_TASK = Pattern.compile("\\{\\{[^}]*\\.Task\\.(ID|Name)");
+
+  private VolumeLocator() {}
+
+  /// The node that has a replica's volume. The node may have been removed.
+  public record Home(Node node, VolumeClaim claim) {
+    /// The volume's name or the path, without placeholders.
+    public String volume(ClusterState state, int slot) {
+      return VolumeGroup.name(state, node.getId(), claim, slot);
+    }
+
+    /// Says that the replica waits for this removed node, and names the ways out.
+    public String afterRemoval(ClusterState state, int slot) {
+      return "%1$s.%2$d has its data in the %3$s on node %4$s, and waits until that machine joins again or a backup is restored (\"skein volume restore --lost %4$s\"); \"skein service update --volume-roaming %1$s\" lets it start without the data"
+          .formatted(
+              claim.getService(),
+              slot,
+              NodePaths.describe(volume(state, slot)),
+              NodeNames.of(node));
+    }
+
+    /// For example `volume data on node w1`.
+    public String describe(ClusterState state, int slot) {
+      return NodePaths.describe(volume(state, slot)) + " on node " + NodeNames.of(node);
+    }
+
+    /// Whether the task would start while an earlier one of its replica still writes to the volume:
+    /// one that ran on while its node was cut off, or one of a service that was just removed.
+    public boolean isOccupied(Task task, ClusterState state) {
+      // A task that is only to be ready waits for its predecessor anyway, and may pull meanwhile.
+      if (NodeStates.isDown(node) || task.getDesiredState() != TaskState.TASK_STATE_RUNNING) {
+        return false;
+      }
+      for (var other : state.tasksOfNode(node.getId())) {
+        var service = state.service(other.getServiceId());
+        if (service == null || TaskStates.isTerminal(other.getStatus().getState())) {
+          continue;
+        }
+        var isPredecessor =
+            other.getSlot() == task.getSlot()
+                && !TaskStates.wantsToRun(other)
+                && service.getSpec().getName().equals(claim.getService());
+        if (isPredecessor
+            || (service.getPendingDelete()
+                && !AnonymousVolumes.isName(claim.getVolume())
+                && mounts(service, claim.getVolume()))) {
+          return true;
+        }
+      }
+      return false;
+    }
+  }
+
+  /// The volumes in which tasks keep data on their node for their successors. Not among them:
+  /// anonymous volumes, those named after one task, and those on a server or in memory.
+  public static List<String> volumesOf(TaskSpec spec) {
+    return spec.getContainerSpec().getMountsList().stream()
+        .filter(VolumeLocator::isLocal)
+        .map(MountSpec::getSource)
+        .distinct()
+        .toList();
+  }
+
+  private static boolean isLocal(MountSpec mount) {
+    var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap();
+    return mount.getType() == MountType.MOUNT_TYPE_VOLUME
+        && !mount.getSource().isEmpty()
+        && !PER_TASK.matcher(mount.getSource()).find()
+        && (options.isEmpty()
+            || Mounts.isBound(options)
+            || options.getOrDefault("device", "").startsWith("/dev/"));
+  }
+
+  /// The paths of their node to which the tasks of a project's service may write.
+  public static List<String> pathsOf(ClusterState state, Service service, TaskSpec spec) {
+    var paths = Stacks.isInProject(state, service) ? NodePaths.of(spec) : Map.<String, Boolean>of();
+    return paths.keySet().stream()
+        .filter(path -> paths.getOrDefault(path, false) && !PER_TASK.matcher(path).find())
+        .toList();
+  }
+
+  /// Whether the service's replicas hand on their anonymous volumes. Each scheduled or one-off run
+  /// is like a new container, and may overlap with the last.
+  public static boolean handsOn(ClusterState state, Service service) {
+    var spec = service.getSpec();
+    return Stacks.isInProject(state, service)
+        && RuntimeKind.of(spec.getTaskTemplate()) == RuntimeKind.CONTAINER
+        && !spec.hasSchedule()
+        && !service.hasOneOff();
+  }
+
+  /// The sources for claims of those among a node's volumes that are a replica's anonymous volumes.
+  public static List<String> anonymous(Service service, int slot, List<String> volumes) {
+    var name = service.getSpec().getName();
+    return volumes.stream()
+        .filter(volume -> AnonymousVolumes.isOf(volume, name, slot) && mounts(service, volume))
+        .map(volume -> AnonymousVolumes.source(name, volume))
+        .toList();
+  }
+
+  /// Whether the service's present spec uses the source of one of its claims.
+  public static boolean mounts(Service service, String source) {
+    return mounts(service.getSpec().getTaskTemplate(), source);
+  }
+
+  private static boolean mounts(TaskSpec spec, String source) {
+    if (NodePaths.isPath(source)) {
+      return NodePaths.of(spec).keySet().stream().anyMatch(it -> NodePaths.overlap(it, source));
+    }
+    // The managers don't know the image's volumes, so only another mount ends an anonymous one.
+    return volumesOf(spec).contains(source)
+        || (AnonymousVolumes.isName(source)
+            && !AnonymousVolumes.isReplaced(source, spec.getContainerSpec().getMountsList()));
+  }
+
+  /// Whether the service's replicas stay where they have started.
+  public static boolean binds(ClusterState state, Service service) {
+    var spec = service.getSpec().getTaskTemplate();
+    return !service.getSpec().getVolumeRoaming()
+        && (!volumesOf(spec).isEmpty() || !of(state, service, spec, _ -> true).isEmpty());
+  }
+
+  /// The homes that a service's own claims give its replicas, by slot. A named volume counts first.
+  ///
+  /// @param spec the revision whose tasks are to be placed
+  /// @param allowed the service's constraints: a user who excludes a node wants the replica to move
+  public static Map<Integer, Home> of(
+      ClusterState state, Service service, TaskSpec spec, Predicate<Node> allowed) {
+    var volumes = volumesOf(spec);
+    if (service.getSpec().getVolumeRoaming()
+        || (volumes.isEmpty() && !Stacks.isInProject(state, service))) {
+      return Map.of();
+    }
+    var homes = new HashMap<Integer, Home>();
+    for (var node : ClaimHolders.of(state)) {
+      for (var claim : node.getVolumeClaimsList()) {
+        if (claim.getService().equals(service.getSpec().getName())
+            && mounts(spec, claim.getVolume())) {
+          var holder = allowed.test(node) ? node : ClaimHolders.heir(state, node);
+          if (holder != null && allowed.test(holder)) {
+            var home = new Home(holder, claim);
+            var isNamed = volumes.contains(claim.getVolume());
+            for (var slot : claim.getSlotsList()) {
+              homes.merge(
+                  slot,
+                  home,
+                  (old, _) -> isNamed && !volumes.contains(old.claim.getVolume()) ? home : old);
+            }
+          }
+        }
+      }
+    }
+    return homes;
+  }
+}

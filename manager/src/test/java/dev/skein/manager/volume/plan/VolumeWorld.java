@@ -1,0 +1,72 @@
+package dev.skein.manager.volume.plan;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.skein.manager.plan.World;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.model.Features;
+import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
+
+/// Steps for tests of volume jobs in a [World].
+public final class VolumeWorld {
+  private VolumeWorld() {}
+
+  /// A world with one node that can move and back up volumes.
+  public static World create(String node) {
+    var world = new World();
+    join(world, node);
+    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM);
+    cluster.getSpecBuilder().getOrchestrationBuilder().setTaskHistoryRetentionLimit(5);
+    world.change(ChangeSets.create(cluster.build()));
+    return world;
+  }
+
+  public static void join(World world, String name) {
+    world.node(
+        name,
+        node -> {
+          node.getDescriptionBuilder()
+              .setFeatureLevel(Features.PROGRAM)
+              .addCapabilities(Capability.newBuilder().setName("rsync").setAvailable(true))
+              .addCapabilities(Capability.newBuilder().setName("restic").setAvailable(true));
+          return node;
+        });
+  }
+
+  public static ServiceSpec.Builder stateful(String name, String... volumes) {
+    var spec = World.replicated(name, 1);
+    for (var volume : volumes) {
+      spec.getTaskTemplateBuilder()
+          .getContainerSpecBuilder()
+          .addMountsBuilder()
+          .setType(MountType.MOUNT_TYPE_VOLUME)
+          .setSource(volume)
+          .setTarget("/" + volume);
+    }
+    return spec;
+  }
+
+  public static VolumeJob.Builder draft(String id, VolumeJobType type, String target) {
+    return VolumeJob.newBuilder().setId(id).setType(type).setTargetNodeId(target);
+  }
+
+  public static void begin(World world, VolumeJob.Builder draft, String node, String volume)
+      throws Rejection {
+    var job =
+        new VolumeJobRules(world.state(), world.now())
+            .begin(draft, VolumeGroup.of(world.state(), node, volume));
+    world.change(ChangeSets.create(Kinds.VOLUME_JOB, job));
+  }
+
+  public static VolumeJob job(World world, String id) {
+    return requireNonNull(world.state().objects(Kinds.VOLUME_JOB).get(id), id);
+  }
+}

@@ -1,0 +1,78 @@
+package dev.skein.worker.volume.copy;
+
+import dev.skein.host.libc.CallFailed;
+import dev.skein.host.libc.Libc;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.Programs;
+import java.io.Closeable;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.ValueLayout;
+import java.math.BigInteger;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+
+/// Keeps the target's rsync from changing anything outside one directory, whatever links the source
+/// sends. An rsync client can't change its root, so it gets a mount namespace in which all else is
+/// read-only. That needs the right to mount, and Linux 5.12.
+final class RsyncSandbox {
+  private static final int CLONE_FS = 0x200;
+  private static final int MS_BIND = 0x1000;
+  private static final int SYS_MOUNT_SETATTR = 442;
+  private static final int AT_RECURSIVE = 0x8000;
+  private static final long MOUNT_ATTR_RDONLY = 1;
+  private static final int O_CLOEXEC = 0x80000;
+  private static final int ENOSYS = 38;
+  private static final int CAP_SYS_ADMIN = 21;
+
+  private RsyncSandbox() {}
+
+  private static boolean isPossible() {
+    var rights = ProcFs.fields(ProcessHandle.current().pid(), "status").getOrDefault("CapEff", "0");
+    return new BigInteger(rights, 16).testBit(CAP_SYS_ADMIN);
+  }
+
+  /// What rsync's command begins with.
+  static List<String> prefix() throws IOException {
+    return isPossible()
+        ? List.of(Programs.require("unshare"), "--mount", "--propagation=slave")
+        : List.of();
+  }
+
+  /// @param rsync has called, and so is in its namespace
+  static void restrict(Process rsync, Path directory)
+      throws ExecutionException, InterruptedException {
+    if (isPossible()) {
+      // A thread of its own, because it never returns from the namespace.
+      try (var threads = Rsync.threads()) {
+        threads.submit(() -> mount(rsync.pid(), directory)).get();
+      }
+    }
+  }
+
+  private static boolean mount(long pid, Path directory) throws IOException {
+    var namespace = Libc.call("open", "/proc/" + pid + "/ns/mnt", O_CLOEXEC);
+    try (Closeable _ = () -> Libc.call("close", namespace);
+        var arena = Arena.ofConfined()) {
+      if (Files.isSameFile(Path.of("/proc/self/fd/" + namespace), Path.of("/proc/self/ns/mnt"))) {
+        throw new IOException("rsync has no mount namespace of its own");
+      }
+      Libc.call("unshare", CLONE_FS);
+      Libc.call("setns", namespace, 0);
+      Libc.call("mount", directory, directory, 0, MS_BIND, 0);
+      // A `struct mount_attr`: what to set, what to clear, and two unused fields.
+      var set = arena.allocateFrom(ValueLayout.JAVA_LONG, MOUNT_ATTR_RDONLY, 0, 0, 0);
+      var clear = arena.allocateFrom(ValueLayout.JAVA_LONG, 0, MOUNT_ATTR_RDONLY, 0, 0);
+      Libc.call("syscall", SYS_MOUNT_SETATTR, 0, "/", AT_RECURSIVE, set, set.byteSize());
+      Libc.call("syscall", SYS_MOUNT_SETATTR, 0, directory, 0, clear, clear.byteSize());
+      return true;
+    } catch (CallFailed e) {
+      if (e.errno() != ENOSYS) {
+        throw e;
+      }
+      return false;
+    }
+  }
+}

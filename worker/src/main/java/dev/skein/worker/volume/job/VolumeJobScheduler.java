@@ -1,0 +1,165 @@
+package dev.skein.worker.volume.job;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrders;
+import dev.skein.worker.volume.job.VolumeJobState.Stage;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/// Passes a node's orders to a [VolumeJobStateMachine] for each job, and decides which job waits
+/// for another. It has no thread, clock or I/O, so it runs in the simulator as on a node. Not
+/// thread-safe.
+public final class VolumeJobScheduler {
+  /// How many moves copy to a node at once, and how many backups and restores it runs.
+  static final int SLOTS = 2;
+
+  private final VolumeJobState unordered;
+  private final Map<String, VolumeJobState> jobs = new TreeMap<>();
+
+  /// The jobs that wait for other jobs, the longest wait first.
+  private final Set<String> queue = new LinkedHashSet<>();
+
+  private final List<VolumeJobEffect> effects = new ArrayList<>();
+
+  /// The index of the latest orders; negative before the first.
+  private long index = -1;
+
+  private boolean closed;
+
+  /// @param patience see [VolumeJobExecutor#PATIENCE]
+  public VolumeJobScheduler(String nodeId, Duration patience) {
+    unordered = new VolumeJobState(nodeId, patience);
+  }
+
+  /// Takes the leader's orders, unless later orders have come before.
+  public List<VolumeJobEffect> follow(VolumeOrders orders, Instant now) {
+    if (closed || orders.getIndex() < index) {
+      return List.of();
+    }
+    if (index < 0) {
+      effects.add(new VolumeJobEffect.Sweep());
+    }
+    index = orders.getIndex();
+    var named = new TreeSet<String>();
+    var undecided = new HashMap<String, String>();
+    for (var order : orders.getOrdersList()) {
+      var job = order.getJob();
+      named.add(job.getId());
+      if (!JobStep.isDecided(job)) {
+        job.getVolumesList().forEach(name -> undecided.put(name, job.getId()));
+      }
+    }
+    effects.add(new VolumeJobEffect.AnnounceJobs(named, undecided));
+    for (var order : orders.getOrdersList()) {
+      apply(order.getJob().getId(), new VolumeJobEvent.Ordered(order), now);
+    }
+    return dismissAllBut(named, now);
+  }
+
+  /// Takes the answer to an effect.
+  public List<VolumeJobEffect> on(String jobId, VolumeJobEvent event, Instant now) {
+    if (isOrdered(jobId)) {
+      apply(jobId, event, now);
+    }
+    return schedule(now);
+  }
+
+  /// Dismisses all jobs, and ignores further orders.
+  List<VolumeJobEffect> close(Instant now) {
+    closed = true;
+    return dismissAllBut(Set.of(), now);
+  }
+
+  /// Returns whether the scheduler is closed and every step has ended.
+  boolean hasStopped() {
+    return closed && jobs.isEmpty();
+  }
+
+  /// Returns whether a job has an order, or still works.
+  boolean isOrdered(String jobId) {
+    return jobs.containsKey(jobId);
+  }
+
+  /// Returns whether it is certain that the job has no order and does not work.
+  boolean isGone(String jobId) {
+    return index >= 0 && !closed && !isOrdered(jobId);
+  }
+
+  private List<VolumeJobEffect> dismissAllBut(Set<String> named, Instant now) {
+    for (var id : List.copyOf(jobs.keySet())) {
+      if (!named.contains(id)) {
+        apply(id, new VolumeJobEvent.Dismissed(), now);
+      }
+    }
+    return schedule(now);
+  }
+
+  private void apply(String jobId, VolumeJobEvent event, Instant now) {
+    var transition = VolumeJobStateMachine.on(jobs.getOrDefault(jobId, unordered), event, now);
+    var stage = transition.state().stage;
+    effects.addAll(transition.effects());
+    jobs.put(jobId, transition.state());
+    if (stage == Stage.AWAITING_EARLIER_JOB || stage == Stage.AWAITING_SLOT) {
+      queue.add(jobId);
+    } else {
+      queue.remove(jobId);
+    }
+    if (stage == Stage.ENDED) {
+      jobs.remove(jobId);
+      effects.add(new VolumeJobEffect.Sweep());
+    }
+  }
+
+  /// Admits the queued jobs that can go on, and returns the effects since the last call.
+  private List<VolumeJobEffect> schedule(Instant now) {
+    // A job that has no steps is done at once, which may free a job before it in the queue.
+    var next = queue.stream().filter(this::mayGoOn).findFirst();
+    if (next.isPresent()) {
+      apply(next.get(), new VolumeJobEvent.Scheduled(true), now);
+      return schedule(now);
+    }
+    List.copyOf(queue).forEach(id -> apply(id, new VolumeJobEvent.Scheduled(false), now));
+    var all = List.copyOf(effects);
+    effects.clear();
+    return all;
+  }
+
+  private boolean mayGoOn(String jobId) {
+    var state = jobs.getOrDefault(jobId, unordered);
+    return state.stage == Stage.AWAITING_SLOT
+        ? hasFreeSlot(state.steps.getFirst())
+        : !hasEarlierWork(state.job);
+  }
+
+  /// Pulls have their own slots; backups and restores share theirs.
+  private boolean hasFreeSlot(JobStep transfer) {
+    return jobs.values().stream()
+            .filter(other -> other.slot != null)
+            .filter(other -> (other.slot == JobStep.PULL) == (transfer == JobStep.PULL))
+            .count()
+        < SLOTS;
+  }
+
+  /// Returns whether an earlier job has yet to unseal, place, retire or delete one of the volumes.
+  private boolean hasEarlierWork(VolumeJob job) {
+    return jobs.values().stream()
+        .filter(other -> other.working)
+        .map(other -> other.order.getJob())
+        .filter(JobStep::isDecided)
+        .filter(
+            other ->
+                !JobStep.isDecided(job)
+                    || Times.compare(other.getCreatedAt(), job.getCreatedAt()) < 0)
+        .anyMatch(other -> !Collections.disjoint(other.getVolumesList(), job.getVolumesList()));
+  }
+}

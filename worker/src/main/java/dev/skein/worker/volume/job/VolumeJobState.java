@@ -1,0 +1,100 @@
+package dev.skein.worker.volume.job;
+
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeReport;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// How far a node is with one volume job. Only [VolumeJobStateMachine] writes the fields, and only
+/// those of a copy that it has not returned yet.
+final class VolumeJobState implements Cloneable {
+  enum Stage {
+    /// A step of an earlier order, or the serving, has yet to end.
+    SUPERSEDING,
+    AWAITING_EARLIER_JOB,
+    AWAITING_SLOT,
+    RUNNING,
+    AWAITING_CONTAINERS,
+    /// The source has told no port yet, or a pull has failed.
+    AWAITING_SOURCE,
+    /// A step has failed, and the job is decided.
+    AWAITING_RETRY,
+    /// The result is repeated until the orders show it.
+    REPORTING,
+    /// Nothing is left to do before the next phase.
+    IDLE,
+    /// The job is dismissed, and nothing of it runs.
+    ENDED
+  }
+
+  /// The tries of one pull.
+  ///
+  /// @param patience what is left of the limit on the sum of the pauses
+  /// @param pause the length of the pause after the present try
+  record Tries(Duration patience, Duration pause, String problem) {}
+
+  final String nodeId;
+
+  /// See [VolumeJobExecutor#PATIENCE].
+  final Duration patience;
+
+  Stage stage = Stage.ENDED;
+  Instant stageSince = Instant.EPOCH;
+  boolean dismissed = true;
+
+  /// Whether the phase has no result yet.
+  boolean working;
+
+  /// The latest order, and the job as it was when the work on its phase began.
+  VolumeOrder order = VolumeOrder.getDefaultInstance();
+
+  VolumeJob job = VolumeJob.getDefaultInstance();
+
+  /// The steps that are left, beginning with the present step.
+  List<JobStep> steps = List.of();
+
+  /// The step that was started last, and the source's port at that time.
+  @Nullable JobStep started;
+
+  int triedPort;
+
+  /// The transfer for which the job holds one of the node's slots.
+  @Nullable JobStep slot;
+
+  /// The port at which the job serves; null if it does not serve.
+  @Nullable Integer port;
+
+  /// Whether an order has come that ends the serving.
+  boolean mustStopServing;
+
+  /// The index of the volume whose containers have yet to stop; -1 before the first wait.
+  int awaitedVolume;
+
+  Tries tries = new Tries(Duration.ZERO, Duration.ZERO, "");
+  String loggedFailure = "";
+  long timer;
+
+  /// The contributions of the steps so far, and the report that was sent last in this phase.
+  VolumeReport result = VolumeReport.getDefaultInstance();
+
+  @Nullable VolumeReport report;
+  Instant reportedAt = Instant.EPOCH;
+
+  /// Creates the state before the job's first order.
+  VolumeJobState(String nodeId, Duration patience) {
+    this.nodeId = nodeId;
+    this.patience = patience;
+  }
+
+  @Override
+  protected VolumeJobState clone() {
+    try {
+      return (VolumeJobState) super.clone();
+    } catch (CloneNotSupportedException e) {
+      throw new AssertionError(e);
+    }
+  }
+}

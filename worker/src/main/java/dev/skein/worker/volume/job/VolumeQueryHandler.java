@@ -1,0 +1,111 @@
+package dev.skein.worker.volume.job;
+
+import dev.skein.host.process.Programs;
+import dev.skein.proto.v1.InventoryQuestion;
+import dev.skein.proto.v1.StoredVolume;
+import dev.skein.proto.v1.VolumeAnswer;
+import dev.skein.proto.v1.VolumeInventory;
+import dev.skein.proto.v1.VolumeQuestion;
+import dev.skein.worker.runtime.container.ContainerAccess;
+import dev.skein.worker.volume.store.SeedPreviews;
+import dev.skein.worker.volume.store.VolumeStaging;
+import dev.skein.worker.volume.store.VolumeStore;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Answers the leader's questions about this node's volumes. Thread-safe; calls block.
+public final class VolumeQueryHandler implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeQueryHandler.class);
+
+  private final VolumeJobExecutor site;
+  private final VolumeStaging shelf;
+  private final BackupEngine backups;
+  private final VolumeSizes sizes;
+
+  public VolumeQueryHandler(VolumeJobExecutor site, VolumeJobExecutor.Parts parts) {
+    this.site = site;
+    shelf = parts.shelf();
+    backups = parts.backups();
+    sizes = new VolumeSizes(parts.clock());
+  }
+
+  public VolumeAnswer answer(VolumeQuestion question) throws InterruptedException {
+    var answer = VolumeAnswer.newBuilder();
+    try {
+      switch (question.getQuestionCase()) {
+        case INVENTORY -> answer.setInventory(inventory(question.getInventory()));
+        case SNAPSHOTS -> answer.mergeFrom(backups.snapshots(question.getSnapshots()));
+        case BINDS -> answer.addAllBinds(SeedPreviews.of(shelf.store(), question.getBinds()));
+        case CHECK -> backups.check(question.getCheck());
+        case FORGET -> backups.forget(question.getForget());
+        case DISCARD -> {
+          shelf.spares().discard(question.getDiscard(), site::isOrdered);
+          shelf.store().disksChanged();
+          site.sweep();
+        }
+        case RECOVER -> {
+          var asked = question.getRecover();
+          shelf.store().disks().recover(asked.getId(), asked.getName(), site::isOrdered);
+        }
+        case QUESTION_NOT_SET -> answer.setError("this node is too old for the question");
+      }
+    } catch (IOException | RuntimeException e) {
+      answer.setError(String.valueOf(e.getMessage()));
+    }
+    return answer.setId(question.getId()).build();
+  }
+
+  private VolumeInventory inventory(InventoryQuestion question)
+      throws IOException, InterruptedException {
+    var root = shelf.store().directory();
+    var names = shelf.store().names();
+    for (var name : names) {
+      if (question.getMeasureList().contains(name)) {
+        sizes.measure(data(root, name));
+      }
+    }
+    sizes.refresh(names.stream().map(name -> data(root, name)).toList());
+    var inventory = VolumeInventory.newBuilder();
+    for (var name : names) {
+      inventory.addVolumes(stored(root, name));
+    }
+    // Java does not tell of inodes. A file system that makes them on demand counts none.
+    var command = List.of("stat", "--file-system", "--format=%a %S %d %c", root.toString());
+    var room = Programs.run("stat", command, "").strip().split(" ", -1);
+    return inventory
+        .addAllRetired(shelf.spares().list(site::isOrdered))
+        .setFreeBytes(Long.parseLong(room[0]) * Long.parseLong(room[1]))
+        .setFreeFiles(room[3].equals("0") ? Long.MAX_VALUE : Long.parseLong(room[2]))
+        .build();
+  }
+
+  private static Path data(Path root, String name) {
+    return root.resolve(name).resolve("_data");
+  }
+
+  private StoredVolume stored(Path root, String name) throws IOException {
+    var stored = StoredVolume.newBuilder().setName(name);
+    try {
+      var volume = shelf.store().get(name);
+      stored.setAnonymous(volume.containsLabels(VolumeStore.ANONYMOUS));
+      stored.setExternal(volume.getOptionsCount() > 0);
+    } catch (IOException e) {
+      LOG.debug("volume {} is listed without its description", name, e);
+    }
+    var size = stored.getExternal() ? VolumeSizes.Size.UNKNOWN : sizes.of(data(root, name));
+    return stored
+        .setBytes(size.bytes())
+        .setFiles(size.files())
+        .setSealedBy(shelf.store().guard().sealOf(name))
+        .addAllContainers(shelf.running(name).stream().filter(ContainerAccess::isOneOff).toList())
+        .build();
+  }
+
+  @Override
+  public void close() {
+    sizes.close();
+  }
+}

@@ -1,0 +1,117 @@
+package dev.skein.worker.volume.job;
+
+import dev.skein.host.process.Priority;
+import dev.skein.host.process.Subprocess;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Measures volumes with `du`, which counts a hard link once and a hole not at all, and remembers
+/// the results. Measures only when asked. Thread-safe.
+final class VolumeSizes implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeSizes.class);
+
+  /// A volume that takes longer queues with the large ones, so that it holds up no small one.
+  private static final Duration QUICK = Duration.ofMillis(300);
+
+  private static final Duration SLOW = Duration.ofHours(1);
+  private static final Duration ANSWER_WITHIN = Duration.ofSeconds(1);
+
+  /// Measuring takes at most about a tenth of the time, however often somebody asks.
+  private static final int REST = 10;
+
+  /// @param at when it was measured, and `took` how long, in milliseconds
+  record Size(long bytes, long files, long at, long took) {
+    static final Size UNKNOWN = new Size(-1, -1, 0, 0);
+  }
+
+  private final Map<Path, Size> known = new ConcurrentHashMap<>();
+  private final Map<Path, Thread> underWay = new ConcurrentHashMap<>();
+  private final Semaphore small = new Semaphore(2, true);
+  private final Semaphore large = new Semaphore(1, true);
+  private final InstantSource clock;
+
+  VolumeSizes(InstantSource clock) {
+    this.clock = clock;
+  }
+
+  Size of(Path data) {
+    return known.getOrDefault(data, Size.UNKNOWN);
+  }
+
+  /// Begins to measure those whose size is old, and waits a moment for them. Forgets all others.
+  void refresh(List<Path> all) throws InterruptedException {
+    known.keySet().retainAll(all);
+    var start = clock.millis();
+    for (var data : all) {
+      var size = known.get(data);
+      if (size == null
+          || start - size.at > Math.min(size.took * REST * all.size(), SLOW.toMillis())) {
+        underWay.computeIfAbsent(
+            data, _ -> Thread.ofVirtual().name("volume-size").start(() -> inTurn(data)));
+      }
+    }
+    for (var thread : underWay.values()) {
+      thread.join(ANSWER_WITHIN.minusMillis(clock.millis() - start));
+    }
+  }
+
+  private void inTurn(Path data) {
+    try {
+      if (!measure(data, small, QUICK)) {
+        measure(data, large, SLOW);
+      }
+    } catch (IOException | InterruptedException e) {
+      LOG.debug("{} is not measured", data, e);
+    } finally {
+      underWay.remove(data);
+    }
+  }
+
+  /// Measures at once, however long it takes.
+  void measure(Path data) throws IOException, InterruptedException {
+    measure(data, new Semaphore(1), SLOW);
+  }
+
+  private boolean measure(Path data, Semaphore places, Duration limit)
+      throws IOException, InterruptedException {
+    places.acquire();
+    try {
+      var start = clock.millis();
+      var bytes = du(data, "--block-size=1", limit);
+      var files = du(data, "--inodes", SLOW);
+      var end = clock.millis();
+      known.put(data, new Size(bytes, files, end, end - start));
+      return true;
+    } catch (TimeoutException e) {
+      return false;
+    } finally {
+      places.release();
+    }
+  }
+
+  /// Ignores the exit code, which tells of files that a container has deleted meanwhile.
+  private static long du(Path data, String unit, Duration limit)
+      throws IOException, InterruptedException, TimeoutException {
+    var command = new ProcessBuilder("du", "-s", "-x", "-D", unit, data.toString());
+    var process = Priority.start(command.redirectError(ProcessBuilder.Redirect.DISCARD));
+    var result = Subprocess.of(process).await(limit);
+    if (result.timedOut()) {
+      throw new TimeoutException();
+    }
+    return result.output().isEmpty() ? -1 : Long.parseLong(result.output().split("\t", 2)[0]);
+  }
+
+  @Override
+  public void close() {
+    underWay.values().forEach(Thread::interrupt);
+  }
+}

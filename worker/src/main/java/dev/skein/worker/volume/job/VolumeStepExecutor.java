@@ -1,0 +1,88 @@
+package dev.skein.worker.volume.job;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.proto.v1.VolumeReport;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+
+/// Performs [JobStep]s on the node's disk, ports and machines, and decides nothing. Thread-safe for
+/// different jobs; calls block.
+final class VolumeStepExecutor {
+  private final VolumeJobExecutor.Parts parts;
+
+  /// The open ports, by the ids of their jobs.
+  private final Map<String, VolumeCopier.Serving> servings = new ConcurrentHashMap<>();
+
+  VolumeStepExecutor(VolumeJobExecutor.Parts parts) {
+    this.parts = parts;
+  }
+
+  /// @param progress may be called on any thread
+  VolumeJobEvent.StepEnded run(JobStep step, VolumeOrder order, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
+    var job = order.getJob();
+    var shelf = parts.shelf();
+    var migrator = parts.migrator();
+    var backups = parts.backups();
+    var result = VolumeReport.newBuilder();
+    switch (step) {
+      case CHECK -> shelf.check(job);
+      case SERVE -> result.setPort(serve(order));
+      case STOP_SERVING -> Objects.requireNonNull(servings.remove(job.getId())).close();
+      case SEAL -> shelf.seal(job);
+      case INSPECT -> {}
+      case BACK_UP -> result.mergeFrom(backups.backUp(order, shelf.store().directory(), progress));
+      case RESERVE -> shelf.reserve(job);
+      case PULL -> result.setBytes(parts.copier().pull(order, shelf.staging(job), progress));
+      case RESTORE -> result.mergeFrom(backups.restore(order, shelf.staging(job), progress));
+      case COMPLETE -> shelf.complete(job);
+      case RETIRE -> shelf.retire(order);
+      case PLACE -> shelf.place(job);
+      case UNSEAL -> shelf.unseal(job);
+      case TIDY -> result.mergeFrom(backups.tidy(order, progress));
+      case DISCARD -> shelf.discard(job);
+      case MIRROR -> migrator.mirror(job, progress);
+      case HAND_OVER -> migrator.handOver(job, progress);
+      case LEAVE -> migrator.leave(job);
+      case RECEIVE -> migrator.receive(order, shelf.staging(job), progress);
+      case SYNC -> shelf.sync(job);
+      case MARK -> shelf.markComplete(job);
+      case AWAIT_GUEST -> result.addAllTaskPorts(migrator.awaitGuest(job));
+      case CONTINUE -> migrator.continueGuest(job);
+      case MOVE_IN -> result.setPause(Times.proto(migrator.moveIn(job)));
+      case UNDO -> migrator.undo(job);
+    }
+    return switch (step) {
+      case CHECK, SEAL, INSPECT -> inspect(job);
+      case RESERVE -> new VolumeJobEvent.Reserved(shelf.isComplete(job));
+      default -> new VolumeJobEvent.Succeeded(result.build());
+    };
+  }
+
+  private int serve(VolumeOrder order) throws IOException, InterruptedException {
+    var volumes = parts.shelf().store().directory();
+    var serving =
+        JobStep.migrates(order.getJob())
+            ? parts.migrator().serve(order, volumes)
+            : parts.copier().serve(order, volumes);
+    servings.put(order.getJob().getId(), serving);
+    return serving.port();
+  }
+
+  private VolumeJobEvent.Inspected inspect(VolumeJob job) throws IOException {
+    var shelf = parts.shelf();
+    var volumes = new ArrayList<VolumeJobEvent.VolumeUse>();
+    for (var name : job.getVolumesList()) {
+      volumes.add(
+          new VolumeJobEvent.VolumeUse(name, shelf.isSealed(name, job), shelf.running(name)));
+    }
+    return new VolumeJobEvent.Inspected(volumes);
+  }
+}

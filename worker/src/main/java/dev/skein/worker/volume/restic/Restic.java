@@ -1,0 +1,273 @@
+package dev.skein.worker.volume.restic;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.skein.host.libc.Libc;
+import dev.skein.host.process.Programs;
+import dev.skein.model.RepositoryCheck;
+import dev.skein.model.RepositoryPlace;
+import dev.skein.proto.v1.RepositoryAccess;
+import dev.skein.proto.v1.RepositorySpec;
+import dev.skein.proto.v1.VolumeProgress;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+
+/// Runs restic on one repository. Nothing of the machine's own settings or keys reaches it, and
+/// the secrets stay in memory.
+final class Restic implements AutoCloseable {
+  /// How long the repository may be silent when it is opened, and later.
+  private static final Duration FIRST_PATIENCE = Duration.ofSeconds(30);
+
+  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final int MFD_CLOEXEC = 1;
+  private static final Pattern ID = Pattern.compile("\"id\": *\"(\\w+)\"");
+
+  private final Path cache;
+  private final InstantSource clock;
+  private final Consumer<VolumeProgress> progress;
+  private final List<String> command = new ArrayList<>();
+  private final Map<String, String> environment = new HashMap<>();
+  private final List<Integer> memoryFiles = new ArrayList<>();
+
+  /// restic often ends before it has passed on why ssh has failed.
+  private Path sshLog = Path.of("/dev/null");
+
+  /// The repository's name and URL, for messages.
+  private String server = "";
+
+  private volatile VolumeProgress frozen = VolumeProgress.getDefaultInstance();
+  private volatile boolean isSilent;
+
+  /// Work that can be repeated.
+  interface Attempt {
+    void run() throws IOException, InterruptedException;
+  }
+
+  Restic(Path cache, InstantSource clock, Consumer<VolumeProgress> progress) {
+    this.cache = cache;
+    this.clock = clock;
+    this.progress = progress;
+  }
+
+  /// Checks that the repository is the known one, and returns its id. Call this first.
+  ///
+  /// @param create whether to make it, if it was never used and there is none
+  String open(RepositoryAccess access, boolean create) throws IOException, InterruptedException {
+    var spec = access.getRepository().getSpec();
+    server = "repository %s at %s".formatted(spec.getName(), spec.getUrl());
+    var known = access.getRepository().getResticId();
+    try {
+      configure(spec, access);
+      var id = readId();
+      if (id.isEmpty() && known.isEmpty() && create) {
+        id = create();
+      }
+      if (!id.isEmpty() && (known.isEmpty() || known.equals(id))) {
+        return id;
+      }
+      var hint =
+          spec.getUrl().startsWith("/")
+              ? ": a directory must be the same shared file system on every node"
+              : "";
+      throw new IOException(
+          "this node finds %s repository at %s%s"
+              .formatted(id.isEmpty() ? "no" : "another", spec.getUrl(), hint));
+    } catch (ResticProcess.Silent e) {
+      throw e;
+    } catch (IOException | IllegalArgumentException e) {
+      throw new IOException("repository " + spec.getName() + ": " + e.getMessage(), e);
+    }
+  }
+
+  private String create() throws IOException, InterruptedException {
+    // Two at once could leave the key of one with the config of the other.
+    synchronized (Restic.class) {
+      if (readId().isEmpty()) {
+        text(FIRST_PATIENCE, List.of("init"));
+      }
+    }
+    return readId();
+  }
+
+  private void configure(RepositorySpec spec, RepositoryAccess access) throws IOException {
+    RepositoryCheck.secrets(spec, access.getPassword(), access.getKeys());
+    Files.createDirectories(cache);
+    command.add(program("restic", "restic"));
+    command.add("--repo=" + spec.getUrl());
+    command.add("--password-file=" + inMemory(access.getPassword().toByteArray()));
+    command.addAll(List.of("--cache-dir=" + cache, "--cleanup-cache"));
+    environment.putAll(Map.of("TZ", "UTC", "TMPDIR", cache.toString(), "RESTIC_PROGRESS_FPS", "1"));
+    var trust =
+        inMemory((spec.getTrust().replace("\uFEFF", "").replace("\r", "") + "\n").getBytes(UTF_8));
+    switch (RepositoryPlace.parse(spec.getUrl())) {
+      case RepositoryPlace.Directory _ -> {}
+      case RepositoryPlace.Sftp(var user, var host, var port) -> {
+        var key = inMemory(RepositoryCheck.sshKey(access.getKeys()).getBytes(UTF_8));
+        var ssh = program("ssh", "openssh-client");
+        sshLog = inMemory(new byte[0]);
+        command.add(
+            """
+            --option=sftp.command=%s -E %s -F none -i %s -o IdentitiesOnly=yes -o IdentityAgent=none \
+            -o BatchMode=yes -o PreferredAuthentications=publickey -o UserKnownHostsFile=%s \
+            -o GlobalKnownHostsFile=/dev/null -o StrictHostKeyChecking=yes -o UpdateHostKeys=no \
+            -o ConnectTimeout=20 -o ServerAliveInterval=15 -o LogLevel=error -p %d -l %s -s %s sftp\
+            """
+                .formatted(ssh, sshLog, key, trust, port, user, host));
+      }
+      case RepositoryPlace.S3 _ -> {
+        environment.putAll(RepositoryCheck.s3Variables(access.getKeys()));
+        if (!spec.getTrust().isEmpty()) {
+          command.add("--cacert=" + trust);
+        }
+      }
+    }
+  }
+
+  private static String program(String name, String debian) throws IOException {
+    return Programs.find(name)
+        .orElseThrow(
+            () -> new IOException("this node lacks " + name + ": install the package " + debian))
+        .toString();
+  }
+
+  /// A file without a place on a disk, which only this user's processes can read.
+  Path inMemory(byte[] content) throws IOException {
+    var fd = Libc.call("memfd_create", "restic", MFD_CLOEXEC);
+    memoryFiles.add(fd);
+    Libc.call("fchmod", fd, 0b110_000_000);
+    return Files.write(Path.of("/proc/self").toRealPath().resolve("fd/" + fd), content);
+  }
+
+  /// Empty if there is no repository.
+  private String readId() throws IOException, InterruptedException {
+    try {
+      var config = text(FIRST_PATIENCE, List.of("cat", "config", "--no-lock"));
+      return ID.matcher(config).results().map(match -> match.group(1)).findFirst().orElse("");
+    } catch (IOException e) {
+      if (String.valueOf(e.getMessage()).startsWith(ResticProcess.MISSING)) {
+        return "";
+      }
+      throw e;
+    }
+  }
+
+  /// Reports progress.
+  void say(String activity, long done, long total) {
+    var now = frozen.toBuilder().setActivity(isSilent ? "waiting for " + server : activity);
+    progress.accept(now.setBytesDone(done).setBytesTotal(total).build());
+  }
+
+  private void saySilent(boolean now) {
+    var begins = now && !isSilent;
+    isSilent = now;
+    if (begins) {
+      say("", 0, 0);
+    }
+  }
+
+  /// Reports that the tasks are frozen, or are no longer.
+  void sayFrozen(boolean isFrozen) {
+    frozen = VolumeProgress.newBuilder().setFrozen(isFrozen).build();
+    say(isFrozen ? "the tasks are frozen" : "the tasks are thawed", 0, 0);
+  }
+
+  /// Runs a command and returns the first lines of its output.
+  String text(List<String> arguments) throws IOException, InterruptedException {
+    return text(PATIENCE, arguments);
+  }
+
+  private String text(Duration patience, List<String> arguments)
+      throws IOException, InterruptedException {
+    var text = new StringBuilder();
+    Function<BufferedReader, String> reader =
+        output -> {
+          output.lines().filter(_ -> text.length() < 4096).forEach(text::append);
+          return text.toString();
+        };
+    return start(cache, arguments).await(reader, patience, _ -> {}).output();
+  }
+
+  /// @param reader reads the output to its end, on another thread
+  <T> ResticProcess.Result<T> run(
+      Path directory,
+      List<String> arguments,
+      Function<BufferedReader, T> reader,
+      ResticProcess.Watch watch)
+      throws IOException, InterruptedException {
+    return start(directory, arguments).await(reader, PATIENCE, watch);
+  }
+
+  /// As [#run], for a command that reads what containers write in the directory.
+  <T> ResticProcess.Result<T> runInside(
+      Path directory,
+      List<String> arguments,
+      Function<BufferedReader, T> reader,
+      ResticProcess.Watch watch)
+      throws IOException, InterruptedException {
+    // The view has no name of its own.
+    environment.put("PWD", directory.toString());
+    try (var view = NoFollowMount.of(directory)) {
+      return run(view.path(), arguments, reader, watch);
+    }
+  }
+
+  /// Runs a command whose standard input or output is a file.
+  void pipe(List<String> arguments, Redirect input, Redirect output)
+      throws IOException, InterruptedException {
+    var builder = builder(cache, arguments).redirectInput(input).redirectOutput(output);
+    start(builder).await(out -> out.lines().count(), PATIENCE, _ -> {});
+  }
+
+  private ResticProcess start(Path directory, List<String> arguments) throws IOException {
+    return start(builder(directory, arguments));
+  }
+
+  private ResticProcess start(ProcessBuilder builder) throws IOException {
+    return new ResticProcess(builder, sshLog, server, this::saySilent);
+  }
+
+  private ProcessBuilder builder(Path directory, List<String> arguments) {
+    var builder = new ProcessBuilder(new ArrayList<>(command)).directory(directory.toFile());
+    builder.command().addAll(arguments);
+    builder.environment().keySet().removeIf(name -> !name.matches("(?i)(https?|no)_proxy|PATH"));
+    builder.environment().putAll(environment);
+    return builder;
+  }
+
+  /// Repeats an attempt while another run's lock is in its way, and removes stale locks.
+  void patiently(Duration limit, Attempt attempt) throws IOException, InterruptedException {
+    var end = clock.instant().plus(limit);
+    for (var pause = 0; ; pause = Math.min(2 * pause + 1000, 20_000)) {
+      try {
+        attempt.run();
+        return;
+      } catch (ResticProcess.Locked e) {
+        if (pause > 0 && clock.instant().isAfter(end)) {
+          throw e;
+        }
+        say("waiting: " + e.getMessage(), 0, 0);
+      }
+      LockSupport.parkNanos(new SecureRandom().nextLong(pause * 1_000_000L + 1));
+      text(List.of("unlock"));
+    }
+  }
+
+  @Override
+  public void close() {
+    memoryFiles.forEach(fd -> Libc.attempt("close", fd));
+  }
+}

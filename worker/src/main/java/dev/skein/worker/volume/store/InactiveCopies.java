@@ -1,0 +1,148 @@
+package dev.skein.worker.volume.store;
+
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.FileTree;
+import dev.skein.model.Mounts;
+import dev.skein.model.Sha256;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.RetiredVolume;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// Lists and deletes the copies that are no volumes: `.staging/JOB/NAME` and `.retired/JOB/NAME`.
+/// The file `JOB/.kept` says that a job's copies are complete, and since and until when they stay.
+/// Thread-safe; calls block.
+public final class InactiveCopies {
+  static final String RETIRED = ".retired";
+  static final String KEPT = ".kept";
+  private static final String DELETED = ".deleted-";
+  private static final int ID_LENGTH = 12;
+
+  private final Path root;
+  private final DurableChanges disk;
+
+  InactiveCopies(Path root, DurableChanges disk) {
+    this.root = root;
+    this.disk = disk;
+  }
+
+  /// The retired copies, and the complete staged ones whose job is gone.
+  ///
+  /// @param ordered whether the node has an order for the job with this id
+  public List<RetiredVolume> list(Predicate<String> ordered) throws IOException {
+    var found = new ArrayList<RetiredVolume>();
+    for (var area : List.of(RETIRED, VolumeGuard.STAGING)) {
+      for (var job : VolumeStore.entries(root.resolve(area))) {
+        var directory = root.resolve(area).resolve(job);
+        if (area.equals(RETIRED) || (!ordered.test(job) && Files.exists(directory.resolve(KEPT)))) {
+          for (var name : names(directory)) {
+            found.add(
+                times(directory).toBuilder()
+                    .setId(id(directory.resolve(name)))
+                    .setName(name)
+                    .setPath(directory.resolve(name).toString())
+                    .build());
+          }
+        }
+      }
+    }
+    return found;
+  }
+
+  private String id(Path copy) {
+    var place = root.relativize(copy).toString().getBytes(StandardCharsets.UTF_8);
+    return Sha256.hex(place).substring(0, ID_LENGTH);
+  }
+
+  private static List<String> names(Path directory) throws IOException {
+    return VolumeStore.entries(directory).stream().filter(Mounts::isName).toList();
+  }
+
+  private static RetiredVolume times(Path directory) {
+    try {
+      return RetiredVolume.parseFrom(CheckedFile.read(directory.resolve(KEPT)));
+    } catch (IOException e) {
+      // Without a date the copies stay.
+      return RetiredVolume.getDefaultInstance();
+    }
+  }
+
+  /// Deletes a copy that [#list] shows.
+  public void discard(String id, Predicate<String> ordered) throws IOException {
+    for (var copy : list(ordered)) {
+      if (copy.getId().equals(id)) {
+        delete(Path.of(copy.getPath()));
+        return;
+      }
+    }
+    throw new IOException("no such retired volume: " + id);
+  }
+
+  /// Makes an empty old copy for the files that a seed takes out of a volume.
+  ///
+  /// @return its `_data`
+  Path forFiles(String volume, Instant now, Duration keep) throws IOException {
+    // It is made elsewhere, because a sweep deletes a job without copies.
+    var job = Files.createTempDirectory(root.resolve(volume), "seed-");
+    Files.createDirectories(job.resolve(volume).resolve("_data"));
+    var times =
+        RetiredVolume.newBuilder()
+            .setRetiredAt(Times.timestamp(now))
+            .setExpiresAt(Times.timestamp(now.plus(keep)));
+    disk.write(job.resolve(KEPT), times.build().toByteArray());
+    var listed = Files.createDirectories(root.resolve(RETIRED)).resolve(job.getFileName());
+    disk.rename(job, listed);
+    return listed.resolve(volume).resolve("_data");
+  }
+
+  /// Whether a directory of volumes may have copies to sweep.
+  public static boolean wereEverIn(Path root) {
+    return Files.exists(root.resolve(RETIRED)) || Files.exists(root.resolve(VolumeGuard.STAGING));
+  }
+
+  /// Deletes the expired copies and the incomplete ones.
+  ///
+  /// @param gone whether it is certain that no order names the job. The copies of others stay
+  /// @return when to call this again; null if no copy will expire
+  public @Nullable Instant sweep(Instant now, Predicate<String> gone) throws IOException {
+    for (var entry : VolumeStore.entries(root)) {
+      if (entry.startsWith(DELETED)) {
+        disk.erase(root.resolve(entry));
+      }
+    }
+    Instant next = null;
+    for (var area : List.of(RETIRED, VolumeGuard.STAGING)) {
+      for (var job : VolumeStore.entries(root.resolve(area)).stream().filter(gone).toList()) {
+        var directory = root.resolve(area).resolve(job);
+        var times = times(directory);
+        var end = times.hasExpiresAt() ? Times.instant(times.getExpiresAt()) : null;
+        var isPartial = !area.equals(RETIRED) && Files.notExists(directory.resolve(KEPT));
+        if (isPartial || names(directory).isEmpty() || (end != null && !now.isBefore(end))) {
+          delete(directory);
+        } else {
+          next = Times.earlier(next, end);
+        }
+      }
+    }
+    return next;
+  }
+
+  /// Renames first, so that a crash leaves nothing that looks like a whole copy.
+  void delete(Path path) throws IOException {
+    if (Files.exists(path)) {
+      FileTree.requireNoMount(path);
+      var doomed = root.resolve(DELETED + id(path));
+      disk.erase(doomed);
+      disk.rename(path, doomed);
+      disk.erase(doomed);
+    }
+  }
+}

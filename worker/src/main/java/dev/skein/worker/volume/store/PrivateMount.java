@@ -1,0 +1,70 @@
+package dev.skein.worker.volume.store;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/// A file system that is mounted only in the mount namespace of a waiting child process. The child
+/// ends with its standard input, so even a killed daemon leaves no mount behind.
+final class PrivateMount implements AutoCloseable {
+
+  /// The zero byte tells success from mount's messages.
+  private static final String SCRIPT = "\"$@\" && printf '\\0' && read -r _";
+
+  private final Process holder;
+  private final Path root;
+
+  /// @param point an empty directory, which stays empty for all others
+  /// @param base where relative paths in the options begin
+  PrivateMount(FileSystemSource source, Path point, Path base) throws IOException {
+    var builder = source.mounting(point);
+    builder.command().addAll(0, List.of("unshare", "--mount", "sh", "-c", SCRIPT, "sh"));
+    holder = builder.directory(base.toFile()).redirectErrorStream(true).start();
+    root = Path.of("/proc/" + holder.pid() + "/root" + point.toRealPath());
+    var said = new StringBuilder();
+    try (var output = holder.inputReader(StandardCharsets.UTF_8)) {
+      for (var next = output.read(); next != 0; next = output.read()) {
+        if (next < 0) {
+          close();
+          throw new IOException(
+              "cannot mount "
+                  + source
+                  + ": "
+                  + (said.isEmpty() ? "no answer" : said.toString().strip()));
+        }
+        said.append((char) next);
+      }
+    }
+  }
+
+  /// An image's files, read-only.
+  ///
+  /// @param layers the highest first
+  /// @param scratch a directory for the mount point
+  static PrivateMount ofLayers(List<Path> layers, Path scratch) throws IOException {
+    // All options must fit into one page, and an image may have 127 layers.
+    var base = layers.getFirst().resolve("../..").normalize();
+    var lower =
+        layers.stream()
+            .map(layer -> base.relativize(layer).toString())
+            .collect(Collectors.joining(":"));
+    return new PrivateMount(
+        new FileSystemSource("overlay", "overlay", List.of("ro", "lowerdir=" + lower)),
+        Files.createDirectories(scratch.resolve("image")),
+        base);
+  }
+
+  /// The way into the file system, until [#close].
+  Path root() {
+    return root;
+  }
+
+  @Override
+  public void close() throws IOException {
+    holder.getOutputStream().close();
+    holder.onExit().join();
+  }
+}

@@ -1,0 +1,128 @@
+package dev.skein.worker.volume.store;
+
+import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.NodeVolumeNames;
+import dev.skein.proto.v1.Volume;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Tells the managers which volumes the node has, and which of them hold data. Calls block.
+public final class VolumeInventory {
+  /// The label of an anonymous volume that is handed on. Its value is the mount's target.
+  static final String TARGET = "skein.anonymous.target";
+
+  private static final String FILLED = "filled";
+
+  /// How many entries of an anonymous volume are examined, the nearest to its top first.
+  static final int ENTRIES_MAX = 2_000;
+
+  /// What a task writes below these targets is not worth waiting for.
+  private static final Pattern SCRATCH =
+      Pattern.compile("/(tmp|run|var/(tmp|run|cache|log))(/.*)?");
+
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeInventory.class);
+
+  private VolumeInventory() {}
+
+  /// Leaves out the anonymous volumes that end with their containers.
+  public static NodeVolumeNames of(VolumeStore store) throws IOException {
+    var names = NodeVolumeNames.newBuilder();
+    for (var name : store.names()) {
+      try {
+        var volume = store.get(name);
+        if (volume.containsLabels(VolumeStore.ANONYMOUS)) {
+          continue;
+        }
+        if (hasData(volume)) {
+          names.addWithData(name);
+        } else {
+          names.addWithoutData(name);
+        }
+      } catch (IOException | UncheckedIOException e) {
+        LOG.debug("volume {} can't be read, so it may hold data", name, e);
+        if (store.exists(name)) {
+          names.addWithData(name);
+        }
+      }
+    }
+    return names.build();
+  }
+
+  private static boolean hasData(Volume volume) throws IOException {
+    if (!AnonymousVolumes.isName(volume.getName())) {
+      return !CopyUp.isEmpty(Path.of(volume.getMountpoint()));
+    }
+    return !SCRATCH.matcher(volume.getLabelsOrDefault(TARGET, "")).matches() && isWritten(volume);
+  }
+
+  /// Whether a task has data in an anonymous volume that ends with the task.
+  public static boolean hasOwnData(VolumeStore store, String taskId, String target)
+      throws IOException {
+    var name = VolumeStore.name("", taskId, target);
+    return store.exists(name) && !SCRATCH.matcher(target).matches() && isWritten(store.get(name));
+  }
+
+  /// The targets of the anonymous volumes with data that a task hands on, by the volumes' names.
+  public static Map<String, String> handedOn(VolumeStore store, String taskId) throws IOException {
+    var targets = new TreeMap<String, String>();
+    for (var name : store.names()) {
+      if (AnonymousVolumes.isName(name) && store.users(name).contains(taskId)) {
+        var volume = store.get(name);
+        if (hasData(volume)) {
+          targets.put(name, volume.getLabelsOrDefault(TARGET, name));
+        }
+      }
+    }
+    return targets;
+  }
+
+  /// Notes that the files which a volume has now may have come from an image.
+  static void markFilled(Path data) throws IOException {
+    Files.write(data.resolveSibling(FILLED), new byte[0]);
+  }
+
+  /// The files that came from the image keep their mtimes, which lie before the volume's creation.
+  /// A task may unpack files with such mtimes too, but those are born later. A volume that is too
+  /// large to be examined counts as written.
+  private static boolean isWritten(Volume volume) throws IOException {
+    var created = Times.instant(volume.getCreatedAt());
+    var mark = Path.of(volume.getMountpoint()).resolveSibling(FILLED);
+    var filled = Files.exists(mark) ? Files.getLastModifiedTime(mark).toInstant() : Instant.MIN;
+    var open = new ArrayDeque<>(List.of(Path.of(volume.getMountpoint())));
+    for (var seen = 1; !open.isEmpty(); seen++) {
+      if (seen + open.size() > ENTRIES_MAX) {
+        return true;
+      }
+      var path = open.remove();
+      try {
+        var file = Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+        if (file.isDirectory()) {
+          try (var entries = Files.list(path)) {
+            entries.limit(ENTRIES_MAX).forEach(open::add);
+          }
+        } else if (file.isRegularFile()
+            && file.size() > 0
+            && (file.lastModifiedTime().toInstant().isAfter(created)
+                || file.creationTime().toInstant().isAfter(filled))) {
+          return true;
+        }
+      } catch (IOException e) {
+        LOG.debug("a task has removed {} meanwhile", path, e);
+      }
+    }
+    return false;
+  }
+}

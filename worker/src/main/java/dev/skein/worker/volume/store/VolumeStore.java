@@ -1,0 +1,440 @@
+package dev.skein.worker.volume.store;
+
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.file.KeyedLock;
+import dev.skein.host.process.Programs;
+import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.AtomicFile;
+import dev.skein.model.Mounts;
+import dev.skein.model.Sha256;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.proto.v1.Volume;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/// The node's volumes. Each is a directory:
+///
+/// | below `NAME/` | |
+/// |---|---|
+/// | `volume` | its description; written last and removed last |
+/// | `_data/` | its content, unless driver options name another place |
+/// | `seed` | which files a [SeedImage] has put there, if any |
+/// | `users/` | a file for each task that has it, running or ended |
+/// | `seal` | while a job keeps everybody from it; see [VolumeGuard] |
+///
+/// The daemon mounts nothing here, so removing a volume never touches a device's or server's files.
+/// Thread-safe; calls block, but only those for the same volume wait for each other.
+public final class VolumeStore {
+
+  /// Docker's label for volumes without a name of the user's.
+  public static final String ANONYMOUS = "com.docker.volume.anonymous";
+
+  private static final int DESCRIPTION_BYTES_MAX = 64 << 10;
+
+  private final Path root;
+  private final InstantSource clock;
+  private final SecureRandom random = new SecureRandom();
+  private final KeyedLock busy = new KeyedLock();
+  private final VolumeGuard guard;
+  private final DiscardedDisks disks;
+  private volatile Runnable setAside = () -> {};
+  private final Set<String> starting = ConcurrentHashMap.newKeySet();
+  private @Nullable Map<String, Set<String>> held;
+  private volatile @Nullable Path required;
+  private volatile UnaryOperator<String> replicas = _ -> "";
+  private volatile Runnable changed = () -> {};
+  private volatile Runnable disksListener = () -> {};
+
+  /// @param root absolute; made with the first volume
+  public VolumeStore(Path root, InstantSource clock) {
+    this.root = root;
+    this.clock = clock;
+    guard = new VolumeGuard(root);
+    disks = new DiscardedDisks(this, clock);
+  }
+
+  public DiscardedDisks disks() {
+    return disks;
+  }
+
+  /// Sets who is told, on any thread, that a disk or an old copy has come or gone.
+  public void onDisksChange(Runnable told) {
+    disksListener = told;
+  }
+
+  public void disksChanged() {
+    disksListener.run();
+    changed.run();
+  }
+
+  public VolumeGuard guard() {
+    return guard;
+  }
+
+  /// Sets how to find the replica that keeps a task's anonymous volumes. It is "" for none.
+  public void setReplicas(UnaryOperator<String> byTask) {
+    replicas = byTask;
+  }
+
+  /// Sets whom to call when a volume may have changed. The listener must not block.
+  public void onChange(Runnable listener) {
+    changed = listener;
+  }
+
+  /// Sets whom to call when files were set aside for a time. The listener must not block.
+  public void onSetAside(Runnable listener) {
+    setAside = listener;
+  }
+
+  /// Makes a directory for files of a volume, which is listed as an old copy until it expires.
+  Path keepFiles(String name, Duration keep) throws IOException {
+    var data = new InactiveCopies(root, new DurableChanges()).forFiles(name, clock.instant(), keep);
+    setAside.run();
+    return data;
+  }
+
+  Path root() {
+    return root;
+  }
+
+  /// Runs `work` while nobody else changes the volume. Not reentrant.
+  <T> T exclusively(String name, KeyedLock.Work<T> work) throws IOException {
+    try {
+      return busy.exclusively(name, work);
+    } finally {
+      changed.run();
+    }
+  }
+
+  /// The volume of that name, made now if there is none.
+  ///
+  /// @throws IllegalArgumentException for an invalid name, driver or option
+  Volume create(CreateVolumeRequest request) throws IOException {
+    var wanted = described(request, Long.toString(random.nextLong()));
+    return exclusively(
+        wanted.getName(),
+        () -> {
+          var volume = make(wanted);
+          guard.created(volume.getName());
+          return volume;
+        });
+  }
+
+  /// Like [#create], and keeps the volume for a task until [#release].
+  ///
+  /// @param target tells the task's anonymous volumes apart, so that a restart finds them again
+  public Volume acquire(CreateVolumeRequest asked, String taskId, String target)
+      throws IOException {
+    var isAnonymous = asked.getName().isEmpty() && asked.getDriverOptsCount() == 0;
+    var replica = isAnonymous ? replicas.apply(taskId) : "";
+    var request =
+        replica.isEmpty()
+            ? asked
+            : asked.toBuilder()
+                .setName(AnonymousVolumes.name(replica, target))
+                .putLabels(VolumeInventory.TARGET, target)
+                .build();
+    var wanted = described(request, taskId + target);
+    var name = wanted.getName();
+    held().computeIfAbsent(taskId, _ -> ConcurrentHashMap.newKeySet()).add(name);
+    guard.await(name, taskId);
+    return exclusively(
+        name,
+        () -> {
+          guard.requireNotMoved(name, taskId);
+          var volume = withOptions(make(wanted), wanted.getOptionsMap());
+          var users = Files.createDirectories(root.resolve(name).resolve("users"));
+          // Only the task that made an anonymous volume takes it along.
+          Files.writeString(users.resolve(taskId), request.getName().isEmpty() ? "owner" : "");
+          return volume;
+        });
+  }
+
+  /// Ends the filling of a missing or empty volume, which gets this directory as its content.
+  void fill(String name, Path content) throws IOException {
+    exclusively(
+        name,
+        () -> {
+          guard.filling.remove(name);
+          var data = Path.of(make(description(name)).getMountpoint());
+          guard.created(name);
+          AtomicFile.rename(content, data);
+          return data;
+        });
+  }
+
+  /// Gives a replica the anonymous volume that would end with its task, unless the replica has a
+  /// volume for this target. The task may be running, because its mount follows a rename.
+  public void handOn(String taskId, String target, String replica) throws IOException {
+    var own = name("", taskId, target);
+    var kept = AnonymousVolumes.name(replica, target);
+    if (!exists(own) || Files.exists(root.resolve(kept))) {
+      return;
+    }
+    exclusively(
+        own,
+        () -> {
+          // The marks go first, so that nothing deletes the volume after a crash between the steps.
+          var volume = get(own).toBuilder().removeLabels(ANONYMOUS);
+          VolumeInventory.markFilled(Path.of(volume.getMountpoint()));
+          write(volume.putLabels(VolumeInventory.TARGET, target).build());
+          Files.writeString(root.resolve(own).resolve("users").resolve(taskId), "");
+          held().computeIfAbsent(taskId, _ -> ConcurrentHashMap.newKeySet()).add(kept);
+          return Files.move(root.resolve(own), root.resolve(kept));
+        });
+  }
+
+  /// Ends the start of a container.
+  public interface Start extends AutoCloseable {
+    @Override
+    void close();
+  }
+
+  /// Lets a container count as running while it starts. Throws if a job has sealed or taken one of
+  /// its volumes since [#acquire].
+  public Start start(String taskId) throws IOException {
+    // First: a job seals and then looks here, so one of the two sees the other.
+    starting.add(taskId);
+    try {
+      for (var name : held().getOrDefault(taskId, Set.of())) {
+        guard.await(name, taskId);
+        guard.requireOpen(name, "");
+        if (!users(name).contains(taskId)) {
+          throw new IOException("volume " + name + " was moved or replaced meanwhile");
+        }
+      }
+    } catch (IOException | RuntimeException e) {
+      starting.remove(taskId);
+      throw e;
+    }
+    return () -> starting.remove(taskId);
+  }
+
+  public boolean isStarting(String taskId) {
+    return starting.contains(taskId);
+  }
+
+  /// From now on makes no volume while the file is missing, because its disk is missing then.
+  void requireForNew(Path file) {
+    required = file;
+  }
+
+  /// @param consequence begins the exception's message
+  void requireDisk(String consequence) throws IOException {
+    var file = required;
+    if (file != null && !Files.exists(file)) {
+      throw new IOException(
+          "%s, because %s is not the directory that this node used before: mount its disk, or run \"touch %s\" to begin with empty volumes"
+              .formatted(consequence, root, file));
+    }
+  }
+
+  private Volume make(Volume wanted) throws IOException {
+    guard.requireOpen(wanted.getName(), "");
+    if (!exists(wanted.getName())) {
+      requireDisk("volume " + wanted.getName() + " is not created");
+    }
+    // Volumes may hold set-uid programs, and their options passwords.
+    makeDirectory(root, "rwx------");
+    // Also for a volume whose removal broke off.
+    makeDirectory(root.resolve(wanted.getName()).resolve("_data"), "rwxr-xr-x");
+    return exists(wanted.getName()) ? get(wanted.getName()) : write(wanted);
+  }
+
+  private Volume write(Volume volume) throws IOException {
+    CheckedFile.write(root.resolve(volume.getName()).resolve("volume"), volume.toByteArray(), true);
+    return get(volume.getName());
+  }
+
+  /// A task must write where its options say: the managers tie it to its node by them.
+  private Volume withOptions(Volume volume, Map<String, String> options) throws IOException {
+    if (options.isEmpty() || options.equals(volume.getOptionsMap())) {
+      return volume;
+    }
+    if (volume.getOptionsCount() == 0) {
+      throw new IOException(
+          "volume %s exists on this node without driver options: use another name, or remove it"
+              .formatted(volume.getName()));
+    }
+    return write(volume.toBuilder().clearOptions().putAllOptions(options).build());
+  }
+
+  /// The volume's description, or that of a new one.
+  Volume description(String name) throws IOException {
+    return exists(name)
+        ? get(name)
+        : described(CreateVolumeRequest.newBuilder().setName(name).build(), "");
+  }
+
+  /// @param seed determines the name of an anonymous volume
+  private Volume described(CreateVolumeRequest request, String seed) {
+    if (request.getSerializedSize() > DESCRIPTION_BYTES_MAX) {
+      throw new IllegalArgumentException(
+          "a volume's labels and options exceed the limit of 64 KiB");
+    }
+    Mounts.checkDriver(request.getDriver(), request.getDriverOptsMap());
+    var volume =
+        Volume.newBuilder()
+            .setName(request.getName())
+            .setDriver(Mounts.DRIVER)
+            .setScope("local")
+            .setCreatedAt(Times.timestamp(clock.instant()))
+            .putAllLabels(request.getLabelsMap())
+            .putAllOptions(request.getDriverOptsMap());
+    if (request.getName().isEmpty()) {
+      volume.setName(name("", seed, "")).putLabels(ANONYMOUS, "");
+    }
+    Mounts.checkName(volume.getName());
+    return volume.build();
+  }
+
+  /// The name of the volume that [#acquire] gives a task, for a mount with or without a source.
+  public static String name(String source, String taskId, String target) {
+    return source.isEmpty()
+        ? Sha256.hex((taskId + target).getBytes(StandardCharsets.UTF_8))
+        : source;
+  }
+
+  private static void makeDirectory(Path path, String permissions) throws IOException {
+    if (!Files.isDirectory(path)) {
+      Files.setPosixFilePermissions(
+          Files.createDirectories(path), PosixFilePermissions.fromString(permissions));
+    }
+  }
+
+  /// Throws [NoSuchFileException] if the node has no such volume.
+  public Volume get(String name) throws IOException {
+    var file = existing(name).resolve("volume");
+    try {
+      return Volume.parseFrom(CheckedFile.read(file)).toBuilder()
+          .setName(name)
+          .setMountpoint(file.resolveSibling("_data").toString())
+          .build();
+    } catch (IOException e) {
+      throw new IOException(
+          "volume %s is damaged (%s): delete the file %s and create the volume again; its data stays"
+              .formatted(name, e.getMessage(), file),
+          e);
+    }
+  }
+
+  boolean exists(String name) {
+    return Mounts.isName(name) && Files.exists(root.resolve(name).resolve("volume"));
+  }
+
+  private Path existing(String name) throws NoSuchFileException {
+    if (!exists(name)) {
+      throw new NoSuchFileException("get " + name + ": no such volume");
+    }
+    return root.resolve(name);
+  }
+
+  /// The directory of all volumes, made now if there is none.
+  public Path directory() throws IOException {
+    makeDirectory(root, "rwx------");
+    return root;
+  }
+
+  /// The names of all volumes, sorted.
+  public List<String> names() throws IOException {
+    return entries(root).stream().filter(this::exists).toList();
+  }
+
+  /// The tasks that have the volume.
+  public List<String> users(String name) throws IOException {
+    return entries(root.resolve(name).resolve("users"));
+  }
+
+  static List<String> entries(Path directory) throws IOException {
+    try (var entries = Files.list(directory)) {
+      return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
+    } catch (NoSuchFileException | NotDirectoryException e) {
+      return List.of();
+    }
+  }
+
+  /// Removes a volume with its data unless tasks or a job have it, and returns those.
+  public List<String> removeUnlessUsed(String name) throws IOException {
+    return exclusively(
+        name,
+        () -> {
+          var directory = existing(name);
+          var keeper = guard.keeper(name);
+          var users = keeper.isEmpty() ? users(name) : List.of(keeper);
+          if (users.isEmpty()) {
+            var wasDisk = DiskBase.of(directory.resolve("_data")) != null;
+            delete(directory);
+            if (wasDisk) {
+              disksChanged();
+            }
+          }
+          return users;
+        });
+  }
+
+  private static void delete(Path directory) throws IOException {
+    // rm would empty a mount at _data itself, and a bind mount of the same file system below it.
+    FileTree.requireNoMount(directory);
+    // First, or a new volume of this name would seem to have lost its files if this breaks off.
+    Files.deleteIfExists(directory.resolve(SeedRecord.FILE));
+    // Unlike the JDK, rm copes with any depth.
+    Programs.runToEnd(
+        "cannot remove volume " + directory.getFileName(),
+        List.of("rm", "-rf", "--one-file-system", directory.resolve("_data").toString()));
+    FileTree.delete(directory);
+  }
+
+  /// Ends the use of volumes by the tasks that are `gone`, and removes their anonymous volumes.
+  public void release(Predicate<String> gone) throws IOException {
+    for (var entry : held().entrySet()) {
+      var taskId = entry.getKey();
+      if (gone.test(taskId)) {
+        for (var name : entry.getValue()) {
+          exclusively(name, () -> release(name, taskId));
+        }
+        held().remove(taskId);
+      }
+    }
+  }
+
+  /// The volumes of each task: an index of the files in `users/`, read once.
+  private synchronized Map<String, Set<String>> held() throws IOException {
+    if (held == null) {
+      var found = new ConcurrentHashMap<String, Set<String>>();
+      for (var name : names()) {
+        users(name)
+            .forEach(id -> found.computeIfAbsent(id, _ -> ConcurrentHashMap.newKeySet()).add(name));
+      }
+      held = found;
+    }
+    return held;
+  }
+
+  private boolean release(String name, String taskId) throws IOException {
+    var mark = root.resolve(name).resolve("users").resolve(taskId);
+    if (users(name).equals(List.of(taskId))
+        && Files.size(mark) > 0
+        && guard.keeper(name).isEmpty()) {
+      delete(root.resolve(name));
+      return true;
+    }
+    return Files.deleteIfExists(mark);
+  }
+}

@@ -1,0 +1,34 @@
+package dev.skein.worker.volume.restic;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.worker.vm.VmLab;
+import java.time.Duration;
+import java.time.InstantSource;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("root")
+class VmFreezeTest {
+  @Test
+  void aBackupFreezesTheMachineThatHasTheVolume() throws Exception {
+    var lab = new VmLab();
+    try {
+      var image = lab.image(VmLab.HALT);
+      lab.run(VmLab.task("frozen", image, "", VmLab.volume("root", "/", 0)));
+      var job = VolumeJob.newBuilder().addVolumes("root").build();
+      new VolumeUsers(lab.containers.runtime(), lab.runtime(), job, InstantSource.system())
+          .whileFrozen(Duration.ofMinutes(1), watch -> watch.tick(0));
+      var users =
+          new VolumeUsers(lab.containers.runtime(), lab.runtime(), job, InstantSource.system());
+      assertThat(users.unflushed())
+          .singleElement()
+          .asString()
+          .contains("power failure: no guest agent runs");
+      assertThat(lab.runtime().machine("frozen").state()).isEqualTo("running");
+    } finally {
+      lab.close();
+    }
+  }
+}

@@ -6,7 +6,9 @@ import dev.skein.manager.access.token.TokenSweeper;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.OldLeader;
-import dev.skein.manager.capacity.CapacityService;
+import dev.skein.manager.capacity.report.CapacityService;
+import dev.skein.manager.capacity.stats.ClusterStats;
+import dev.skein.manager.capacity.usage.UsageCollector;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.dashboard.ViewsService;
 import dev.skein.manager.duty.LeaderDuty;
@@ -28,7 +30,6 @@ import dev.skein.manager.plan.loop.LoopMetrics;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.query.EventLog;
-import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.support.CheckupService;
 import dev.skein.manager.query.support.ReportBroker;
 import dev.skein.manager.route.acme.AcmeReconciler;
@@ -43,7 +44,6 @@ import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.log.LogBroker;
-import dev.skein.manager.usage.UsageKeeper;
 import dev.skein.manager.volume.backup.RepositoryChecker;
 import dev.skein.manager.volume.backup.VolumeBackupService;
 import dev.skein.manager.volume.service.ClusterVolumeService;
@@ -123,7 +123,7 @@ public final class ManagerNode implements AutoCloseable {
   private final LoopMetrics planning;
   private final CallAudit callAudit;
   private final AuditTrailService auditTrail;
-  private final UsageKeeper usage;
+  private final UsageCollector usage;
   private final List<LeaderDuty> duties;
   private final List<BindableService> services;
 
@@ -159,7 +159,7 @@ public final class ManagerNode implements AutoCloseable {
         new Mutations(store, new Admission(raft::peers, config.random()), config.clock(), calls);
     callAudit = new CallAudit(config.audit());
     auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels, leader);
-    usage = new UsageKeeper(config, store, channels);
+    usage = new UsageCollector(config, store, channels);
     planning = new LoopMetrics(config.nanoTime());
     dispatcher =
         new DispatcherService(

@@ -3,10 +3,10 @@ package dev.skein.bench.plan;
 import dev.skein.bench.Figures;
 import dev.skein.bench.dashboard.FullHistory;
 import dev.skein.host.file.FileTree;
-import dev.skein.manager.plan.Demand;
-import dev.skein.manager.plan.pack.UsagePlan;
-import dev.skein.manager.usage.DemandReader;
-import dev.skein.manager.usage.UsageStore;
+import dev.skein.manager.capacity.pack.UsagePlan;
+import dev.skein.manager.capacity.usage.DemandReader;
+import dev.skein.manager.capacity.usage.UsageStore;
+import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.Features;
 import dev.skein.model.RealTime;
@@ -68,8 +68,8 @@ public final class PackBench {
   private final Random random;
   private final Shape shape;
   private final ClusterState state;
-  private final Map<String, Demand.Profile> replicas = new HashMap<>();
-  private final Map<String, Demand.Profile> ownLoads = new HashMap<>();
+  private final Map<String, MeasuredDemand.Profile> replicas = new HashMap<>();
+  private final Map<String, MeasuredDemand.Profile> ownLoads = new HashMap<>();
   private final Map<String, VolumeInventory> disks = new HashMap<>();
 
   /// Prints one line per figure.
@@ -107,7 +107,8 @@ public final class PackBench {
     }
     for (var node : state.nodes().values()) {
       ownLoads.put(
-          node.getId(), new Demand.Profile(hours(_ -> OWN_CPUS), hours(_ -> OWN_BYTES), WEEK));
+          node.getId(),
+          new MeasuredDemand.Profile(hours(_ -> OWN_CPUS), hours(_ -> OWN_BYTES), WEEK));
       var disk = VolumeInventory.newBuilder().setFreeBytes(500L << 30);
       for (var group : VolumeGroup.allOn(state, node.getId())) {
         group
@@ -164,10 +165,10 @@ public final class PackBench {
   }
 
   /// Two thirds of the services peak around 14:00, and the others around 02:00.
-  private Demand.Profile profile(double cpus, double memory) {
+  private MeasuredDemand.Profile profile(double cpus, double memory) {
     var peak = (random.nextInt(3) > 0 ? 14 : 2) + random.nextGaussian(0, 2);
     IntToDoubleFunction wave = hour -> 0.5 + 0.5 * Math.cos((hour - peak) * Math.PI / 12);
-    return new Demand.Profile(
+    return new MeasuredDemand.Profile(
         hours(hour -> cpus * (0.1 + 0.9 * wave.applyAsDouble(hour)) * random.nextDouble(0.8, 1)),
         hours(hour -> memory * (0.8 + 0.2 * wave.applyAsDouble(hour))),
         WEEK);
@@ -187,15 +188,15 @@ public final class PackBench {
 
   private void plan() {
     var names = IntStream.range(0, HOURS).mapToObj(hour -> "hour " + hour).toList();
-    var demand = new Demand(names, WEEK, replicas, Map.of(), Map.of(), ownLoads, List.of());
+    var demand = new MeasuredDemand(names, WEEK, replicas, Map.of(), Map.of(), ownLoads, List.of());
     var start = PlannedCluster.processorNanos();
     var plan = UsagePlan.of(state, demand, disks, ConsolidationQuery.getDefaultInstance());
     var seconds = (PlannedCluster.processorNanos() - start) / 1e9;
     var kept = plan.getNodesList().stream().filter(node -> !node.getEmptied()).count();
     var bound =
         Math.max(
-            bound(Demand.Profile::cpus, PackBench::cpus, OWN_CPUS),
-            bound(Demand.Profile::memoryBytes, PackBench::memory, OWN_BYTES));
+            bound(MeasuredDemand.Profile::cpus, PackBench::cpus, OWN_CPUS),
+            bound(MeasuredDemand.Profile::memoryBytes, PackBench::memory, OWN_BYTES));
     Figures.print(
         "%s, %d replicas"
             .formatted(
@@ -213,7 +214,9 @@ public final class PackBench {
   /// No plan keeps fewer nodes: the managers and the largest workers, less the largest of them all,
   /// must hold the sum of the busiest hour. This splits replicas at will, and ignores other rules.
   private int bound(
-      ToDoubleBiFunction<Demand.Profile, Integer> usage, ToDoubleFunction<Node> size, double own) {
+      ToDoubleBiFunction<MeasuredDemand.Profile, Integer> usage,
+      ToDoubleFunction<Node> size,
+      double own) {
     var sums =
         hours(
             hour ->
@@ -223,14 +226,14 @@ public final class PackBench {
                             usage.applyAsDouble(
                                 Objects.requireNonNull(replicas.get(task.getServiceId())), hour))
                     .sum());
-    var needed = Demand.MARGIN * Arrays.stream(sums).max().orElseThrow();
+    var needed = MeasuredDemand.MARGIN * Arrays.stream(sums).max().orElseThrow();
     var kept = new DoubleSummaryStatistics();
     var order =
         Comparator.<Node, Boolean>comparing(node -> !isManager(node))
             .thenComparingDouble(node -> -size.applyAsDouble(node));
     for (var node : state.nodes().values().stream().sorted(order).toList()) {
       if (isManager(node) || kept.getSum() - kept.getMax() < needed) {
-        kept.accept(size.applyAsDouble(node) - Demand.MARGIN * own);
+        kept.accept(size.applyAsDouble(node) - MeasuredDemand.MARGIN * own);
       }
     }
     return (int) kept.getCount();

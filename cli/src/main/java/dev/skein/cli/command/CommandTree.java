@@ -4,6 +4,7 @@ import dev.skein.cli.command.access.AuditCommand;
 import dev.skein.cli.command.access.TokenCommands;
 import dev.skein.cli.command.access.UserCommands;
 import dev.skein.cli.command.capacity.CapacityCommand;
+import dev.skein.cli.command.capacity.UsageCommand;
 import dev.skein.cli.command.config.ConfigCommands;
 import dev.skein.cli.command.context.ContextCommands;
 import dev.skein.cli.command.copy.CopyCommand;
@@ -24,9 +25,8 @@ import dev.skein.cli.command.system.EventsCommand;
 import dev.skein.cli.command.system.InfoCommand;
 import dev.skein.cli.command.system.VersionCommand;
 import dev.skein.cli.command.task.ExecCommand;
-import dev.skein.cli.command.task.Stats;
+import dev.skein.cli.command.task.StatsCommands;
 import dev.skein.cli.command.task.TaskInspection;
-import dev.skein.cli.command.task.Usage;
 import dev.skein.cli.command.volume.VolumeCommands;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Entry;
@@ -69,9 +69,9 @@ final class CommandTree {
         new Entry("cp", "Copy files to or from a task or a volume", CopyCommand::leaf),
         new Entry("console", "Attach to a virtual machine's console", ExecCommand::console),
         new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),
-        new Entry("stats", "Show what tasks use", Stats::everyTask),
-        new Entry("top", "Show what nodes and services use", Stats::cluster),
-        new Entry("usage", "Show what services and nodes have used", Usage::command),
+        new Entry("stats", "Show what tasks use", StatsCommands::everyTask),
+        new Entry("top", "Show what nodes and services use", StatsCommands::cluster),
+        new Entry("usage", "Show what services and nodes have used", UsageCommand::command),
         new Entry("capacity", "Show what services and nodes need", CapacityCommand::leaf),
         new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
         new Entry("audit", "Show who changed what", AuditCommand::leaf),

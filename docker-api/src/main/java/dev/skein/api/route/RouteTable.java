@@ -14,6 +14,9 @@ import dev.skein.api.backend.ServiceNames;
 import dev.skein.api.endpoint.access.AuditEndpoints;
 import dev.skein.api.endpoint.access.TokenEndpoints;
 import dev.skein.api.endpoint.access.UserEndpoints;
+import dev.skein.api.endpoint.capacity.CapacityEndpoints;
+import dev.skein.api.endpoint.capacity.RearrangeEndpoints;
+import dev.skein.api.endpoint.capacity.StatsEndpoints;
 import dev.skein.api.endpoint.dashboard.DashboardEndpoints;
 import dev.skein.api.endpoint.dashboard.LabEndpoints;
 import dev.skein.api.endpoint.dashboard.SettingEndpoints;
@@ -37,13 +40,10 @@ import dev.skein.api.route.container.ArchiveRoutes;
 import dev.skein.api.route.container.ContainerRoutes;
 import dev.skein.api.route.container.ExecRoutes;
 import dev.skein.api.route.network.NetworkRoutes;
-import dev.skein.api.route.service.CapacityRoutes;
 import dev.skein.api.route.service.ConfigRoutes;
 import dev.skein.api.route.service.ConvergenceRoutes;
-import dev.skein.api.route.service.RearrangeRoutes;
 import dev.skein.api.route.service.ServiceRoutes;
 import dev.skein.api.route.service.StackRoutes;
-import dev.skein.api.route.service.StatsRoutes;
 import dev.skein.api.route.service.TaskRoutes;
 import dev.skein.api.route.swarm.BackupRoutes;
 import dev.skein.api.route.swarm.NodeRoutes;
@@ -113,8 +113,8 @@ public final class RouteTable {
     table.addAll(inventory.operations());
     table.addAll(new ExecRoutes(containers, node, client, leader).operations());
     table.addAll(new EventRoutes(client, node, clock).operations());
-    table.addAll(new StatsRoutes(client).operations());
-    table.addAll(new CapacityRoutes(client).operations());
+    table.addAll(new StatsEndpoints(client).operations());
+    table.addAll(new CapacityEndpoints(client).operations());
     table.addAll(new VolumeEndpoints(node).operations());
     table.addAll(new ClusterVolumeEndpoints(client).operations());
     table.addAll(new VolumeBackupEndpoints(client).operations());
@@ -125,7 +125,7 @@ public final class RouteTable {
     table.addAll(new TokenEndpoints(client).operations());
     var lab = System.getenv(LabEndpoints.SOCKET_VARIABLE);
     table.addAll(new LabEndpoints(lab, node, monitor).operations());
-    table.addAll(new RearrangeRoutes(client).operations());
+    table.addAll(new RearrangeEndpoints(client).operations());
     table.addAll(new SkeinRoutes(config, client, node, host, clock.instant()).operations());
     table.add(
         operation("GET /skein/openapi.json", "system.openapi", OPEN)

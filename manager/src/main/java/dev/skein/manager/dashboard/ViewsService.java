@@ -1,9 +1,9 @@
 package dev.skein.manager.dashboard;
 
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Principals;

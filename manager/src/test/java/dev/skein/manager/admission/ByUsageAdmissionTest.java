@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.plan.World;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Consolidation;

@@ -5,9 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.skein.manager.capacity.admission.RearrangeAdmission;
+import dev.skein.manager.capacity.pack.ReservationPacking;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.Change;

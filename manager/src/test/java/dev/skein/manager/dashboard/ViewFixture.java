@@ -1,8 +1,8 @@
 package dev.skein.manager.dashboard;
 
+import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.query.EventLog;
-import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.Overview;

@@ -1,5 +1,6 @@
 package dev.skein.system.sim;
 
+import dev.skein.manager.capacity.rearrange.RearrangePlanner;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
@@ -8,7 +9,6 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.allocate.AllocatePlanner;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.plan.reap.ReapPlanner;
-import dev.skein.manager.plan.rearrange.RearrangePlanner;
 import dev.skein.manager.plan.reconcile.ReconcilePlanner;
 import dev.skein.manager.plan.reconcile.RunPlanner;
 import dev.skein.manager.plan.restart.EvictPlanner;

@@ -1,6 +1,6 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.admission.RearrangeAdmission;
+import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.route.state.RoutePorts;

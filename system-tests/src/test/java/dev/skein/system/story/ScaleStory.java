@@ -142,7 +142,7 @@ abstract class ScaleStory {
   @ReleaseOnly(
       cheaper = {
         "RearrangePlannerTest",
-        "SpreadPlanTest",
+        "RebalancePlanTest",
         "KeptConnectionStory#anUpdateThatStartsFirst"
       })
   void aRebalanceOfAHealthyServiceLosesNoRequest() throws Exception {
@@ -206,7 +206,7 @@ abstract class ScaleStory {
 
   @Test
   @Order(8)
-  @ReleaseOnly(cheaper = {"SpreadPlanTest", "RearrangePlannerTest", "SimulatedClusterTest"})
+  @ReleaseOnly(cheaper = {"RebalancePlanTest", "RearrangePlannerTest", "SimulatedClusterTest"})
   void aServiceSpreadsByItselfOntoNodesThatReturnOrJoin() throws Exception {
     cli.ok("swarm", "update", "--auto-rebalance");
     var returning = CLUSTER.node("w2");

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Duration;
-import dev.skein.manager.query.stats.ClusterStats;
+import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.log.LogBroker;

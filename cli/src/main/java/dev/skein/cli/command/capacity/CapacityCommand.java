@@ -119,7 +119,8 @@ public final class CapacityCommand {
     context.println("Each update replaces the service's tasks. They run one after the other.");
     printStackFiles(context, changes);
     for (var row : changes) {
-      context.println(row.getName() + ": reserving " + Cells.resources(row.getRecommended()));
+      context.println(
+          row.getName() + ": reserving " + CapacityCells.resources(row.getRecommended()));
       context.out().flush();
       client.change(() -> reserve(client, row)).getWarningsList().forEach(context::warn);
       int result = ServiceProgress.follow(context, client, row.getId(), true);

@@ -1,6 +1,6 @@
 package dev.skein.cli.command.capacity;
 
-import static dev.skein.cli.command.capacity.Cells.NONE;
+import static dev.skein.cli.command.capacity.CapacityCells.NONE;
 
 import dev.skein.cli.format.Csv;
 import dev.skein.cli.format.Table;
@@ -25,18 +25,18 @@ final class CapacityTables {
       Function<Function<Amounts, String>, String> pair =
           cell -> pair(row.hasTypical(), row.getTypical(), row.getPeak(), cell);
       lines.add(
-          Cells.line(
+          CapacityCells.line(
               row.getName(),
-              Cells.history(row.getDays()),
-              pair.apply(used -> Cells.number(used.getCpus())),
-              pair.apply(used -> Cells.bytes(used.getMemoryBytes())),
-              pair.apply(used -> Cells.bytes(used.getDiskBytes())),
-              pair.apply(used -> Cells.bytes(used.getNetworkBytes())),
+              CapacityCells.history(row.getDays()),
+              pair.apply(used -> CapacityCells.number(used.getCpus())),
+              pair.apply(used -> CapacityCells.bytes(used.getMemoryBytes())),
+              pair.apply(used -> CapacityCells.bytes(used.getDiskBytes())),
+              pair.apply(used -> CapacityCells.bytes(used.getNetworkBytes())),
               row.getBottleneck().isEmpty()
                   ? NONE
-                  : row.getBottleneck() + " " + Cells.percent(row.getBottleneckShare()),
-              Cells.resources(row.getReserved()),
-              Cells.resources(row.getRecommended())));
+                  : row.getBottleneck() + " " + CapacityCells.percent(row.getBottleneckShare()),
+              CapacityCells.resources(row.getReserved()),
+              CapacityCells.resources(row.getRecommended())));
       note(notes, row.getName(), row.getRemark());
     }
     return Table.align(lines) + notes;
@@ -50,14 +50,14 @@ final class CapacityTables {
       Function<Function<Amounts, String>, String> pair =
           cell -> pair(row.hasTypical(), row.getTypical(), row.getPeak(), cell);
       lines.add(
-          Cells.line(
+          CapacityCells.line(
               row.getName(),
-              Cells.history(row.getDays()),
-              Cells.resources(row.getSize()),
-              pair.apply(used -> Cells.cpuShare(used, row.getSize())),
-              pair.apply(used -> Cells.memoryShare(used, row.getSize())),
-              pair.apply(used -> Cells.bytes(used.getDiskBytes())),
-              pair.apply(used -> Cells.bytes(used.getNetworkBytes()))));
+              CapacityCells.history(row.getDays()),
+              CapacityCells.resources(row.getSize()),
+              pair.apply(used -> CapacityCells.cpuShare(used, row.getSize())),
+              pair.apply(used -> CapacityCells.memoryShare(used, row.getSize())),
+              pair.apply(used -> CapacityCells.bytes(used.getDiskBytes())),
+              pair.apply(used -> CapacityCells.bytes(used.getNetworkBytes()))));
       note(notes, row.getName(), row.hasAsMachine() ? asMachine(row) : row.getRemark());
     }
     return Table.align(lines) + notes;
@@ -66,7 +66,7 @@ final class CapacityTables {
   private static String asMachine(NodeCapacity row) {
     return "as a virtual machine it needs %s, which fits on %s"
         .formatted(
-            Cells.resources(row.getAsMachine()),
+            CapacityCells.resources(row.getAsMachine()),
             row.getFitsOnCount() == 0 ? "no node" : String.join(", ", row.getFitsOnList()));
   }
 
@@ -89,12 +89,12 @@ final class CapacityTables {
             .text("service", ServiceCapacity::getName)
             .number("replicas", ServiceCapacity::getReplicas)
             .number("days", ServiceCapacity::getDays);
-    Cells.amounts(csv, "typical", ServiceCapacity::hasTypical, ServiceCapacity::getTypical);
-    Cells.amounts(csv, "peak", ServiceCapacity::hasPeak, ServiceCapacity::getPeak);
+    CapacityCells.amounts(csv, "typical", ServiceCapacity::hasTypical, ServiceCapacity::getTypical);
+    CapacityCells.amounts(csv, "peak", ServiceCapacity::hasPeak, ServiceCapacity::getPeak);
     csv.text("bottleneck", ServiceCapacity::getBottleneck)
         .number("bottleneck_share", row -> row.hasTypical() ? row.getBottleneckShare() : -1);
-    Cells.resources(csv, "reserved", _ -> true, ServiceCapacity::getReserved);
-    Cells.resources(
+    CapacityCells.resources(csv, "reserved", _ -> true, ServiceCapacity::getReserved);
+    CapacityCells.resources(
         csv, "recommended", ServiceCapacity::hasRecommended, ServiceCapacity::getRecommended);
     return csv.text("remark", ServiceCapacity::getRemark).render(services);
   }
@@ -104,10 +104,11 @@ final class CapacityTables {
         new Csv<NodeCapacity>()
             .text("node", NodeCapacity::getName)
             .number("days", NodeCapacity::getDays);
-    Cells.resources(csv, "size", _ -> true, NodeCapacity::getSize);
-    Cells.amounts(csv, "typical", NodeCapacity::hasTypical, NodeCapacity::getTypical);
-    Cells.amounts(csv, "peak", NodeCapacity::hasPeak, NodeCapacity::getPeak);
-    Cells.resources(csv, "as_machine", NodeCapacity::hasAsMachine, NodeCapacity::getAsMachine);
+    CapacityCells.resources(csv, "size", _ -> true, NodeCapacity::getSize);
+    CapacityCells.amounts(csv, "typical", NodeCapacity::hasTypical, NodeCapacity::getTypical);
+    CapacityCells.amounts(csv, "peak", NodeCapacity::hasPeak, NodeCapacity::getPeak);
+    CapacityCells.resources(
+        csv, "as_machine", NodeCapacity::hasAsMachine, NodeCapacity::getAsMachine);
     return csv.text("fits_on", row -> String.join(" ", row.getFitsOnList()))
         .text("remark", NodeCapacity::getRemark)
         .render(nodes);

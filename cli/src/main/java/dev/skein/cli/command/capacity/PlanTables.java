@@ -18,20 +18,20 @@ final class PlanTables {
     for (var node : plan.getNodesList()) {
       var size = node.getSize();
       lines.add(
-          Cells.line(
+          CapacityCells.line(
               node.getName(),
               node.getReplicasBefore() + " -> " + node.getReplicasAfter(),
-              Cells.cpuShare(node.getBefore(), size)
+              CapacityCells.cpuShare(node.getBefore(), size)
                   + " -> "
-                  + Cells.cpuShare(node.getAfter(), size),
-              Cells.memoryShare(node.getBefore(), size)
+                  + CapacityCells.cpuShare(node.getAfter(), size),
+              CapacityCells.memoryShare(node.getBefore(), size)
                   + " -> "
-                  + Cells.memoryShare(node.getAfter(), size),
+                  + CapacityCells.memoryShare(node.getAfter(), size),
               result(node) + (node.getReason().isEmpty() ? "" : ": " + node.getReason())));
     }
     return "Before and after, at each node's busiest time, from %s of data:\n%s\n%s%s"
         .formatted(
-            Cells.history(plan.getDays()),
+            CapacityCells.history(plan.getDays()),
             Table.align(lines),
             plan.getMovesCount() == 0 ? "" : moves(plan) + "\n",
             summary(plan));
@@ -47,12 +47,12 @@ final class PlanTables {
       boolean hasData = move.getMove().getVolumesCount() > 0;
       String data = move.getVolumeBytes() < 0 ? "unknown" : Human.bytes(move.getVolumeBytes());
       lines.add(
-          Cells.line(
+          CapacityCells.line(
               move.getReplica(),
               move.getFrom(),
               move.getTo(),
-              hasData ? data : Cells.NONE,
-              hasData ? volumes(move) : Cells.NONE));
+              hasData ? data : CapacityCells.NONE,
+              hasData ? volumes(move) : CapacityCells.NONE));
     }
     return Table.align(lines);
   }
@@ -94,7 +94,7 @@ final class PlanTables {
 
   static String nodesCsv(Consolidation plan) {
     var csv = new Csv<PlannedNode>().text("node", PlannedNode::getName);
-    Cells.resources(csv, "size", _ -> true, PlannedNode::getSize);
+    CapacityCells.resources(csv, "size", _ -> true, PlannedNode::getSize);
     return csv.number("before_replicas", PlannedNode::getReplicasBefore)
         .number("before_cpus", node -> node.getBefore().getCpus())
         .number("before_memory_bytes", node -> Math.rint(node.getBefore().getMemoryBytes()))

@@ -6,7 +6,7 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.command.service.ServiceUpdate;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.task.NodeLookup;
-import dev.skein.cli.command.task.Stats;
+import dev.skein.cli.command.task.StatsCommands;
 import dev.skein.cli.command.task.TaskListing;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
@@ -33,7 +33,7 @@ public final class NodeCommands {
         Entry.ls("List the nodes", NodeListing::leaf),
         new Entry("inspect", "Show everything about nodes", NodeInspection::leaf),
         new Entry("ps", "List the tasks on nodes", NodeCommands::ps),
-        new Entry("top", "Show what nodes and their tasks use", Stats::node),
+        new Entry("top", "Show what nodes and their tasks use", StatsCommands::node),
         new Entry("promote", "Make nodes managers", NodeRoles::promote),
         new Entry("demote", "Make managers workers", NodeRoles::demote),
         new Entry("lead", "Make a manager the leader", NodeCommands::lead),

@@ -4,7 +4,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.command.capacity.ByUsage;
+import dev.skein.cli.command.capacity.ConsolidateByUsage;
 import dev.skein.cli.format.Csv;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
@@ -105,7 +105,7 @@ public final class Rebalance {
             DETACH,
             Flag.bool("stop", "Stop the current consolidation"),
             Filters.FORMAT)
-        .flags(ByUsage.flags())
+        .flags(ConsolidateByUsage.flags())
         .examples(
             "skein swarm consolidate --dry-run",
             "skein swarm consolidate --apply",
@@ -116,14 +116,14 @@ public final class Rebalance {
             (context, arguments, client) -> {
               if (arguments.is("stop")) {
                 int code = stop(context, arguments, client);
-                ByUsage.sayWhatStaysPaused(context, client);
+                ConsolidateByUsage.sayWhatStaysPaused(context, client);
                 return code;
               }
               if (arguments.is("dry-run") && arguments.is("apply")) {
                 throw new UsageException("--dry-run and --apply do not go together");
               }
-              if (ByUsage.isChosen(arguments)) {
-                return ClientAction.needing("plans by usage", ByUsage::run)
+              if (ConsolidateByUsage.isChosen(arguments)) {
+                return ClientAction.needing("plans by usage", ConsolidateByUsage::run)
                     .run(context, arguments, client);
               }
               Query query = Query.of("/skein/v1/swarm/consolidate");

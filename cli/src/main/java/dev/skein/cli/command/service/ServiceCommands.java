@@ -3,7 +3,7 @@ package dev.skein.cli.command.service;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.command.task.Stats;
+import dev.skein.cli.command.task.StatsCommands;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
@@ -36,7 +36,7 @@ public final class ServiceCommands {
         new Entry("update", "Change a service", ServiceUpdate::leaf),
         new Entry("autoscale", "Scale a service with its load", ServiceAutoscale::leaf),
         new Entry("rebalance", "Spread a service's tasks evenly", Rebalance::service),
-        new Entry("stats", "Show what the tasks of a service use", Stats::service),
+        new Entry("stats", "Show what the tasks of a service use", StatsCommands::service),
         new Entry("rollback", "Undo a service's last update", ServiceRollback::rollback),
         new Entry("promote", "Continue an update after its canaries", ServiceRollback::promote),
         new Entry("logs", "Show what tasks have printed", ServiceLogs::leaf),

@@ -1,8 +1,8 @@
 package dev.skein.manager.duty.autoscale;
 
 import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.duty.ThreadDuty;
-import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.state.ClusterStore;
 import io.grpc.StatusException;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package dev.skein.manager.duty.autoscale;
 
-import dev.skein.manager.query.stats.StatsView;
+import dev.skein.manager.capacity.stats.StatsView;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.NodeStats;

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.loop;
 
+import dev.skein.manager.capacity.rearrange.RearrangePlanner;
 import dev.skein.manager.image.plan.ImagePlanner;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
@@ -9,7 +10,6 @@ import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.plan.cluster.RotationPlanner;
 import dev.skein.manager.plan.reap.ReapPlanner;
 import dev.skein.manager.plan.reap.VersionPlanner;
-import dev.skein.manager.plan.rearrange.RearrangePlanner;
 import dev.skein.manager.plan.reconcile.ReconcilePlanner;
 import dev.skein.manager.plan.reconcile.RunPlanner;
 import dev.skein.manager.plan.restart.EvictPlanner;

@@ -184,7 +184,7 @@ final class Reports {
     requireFew(stats.getTasksCount() + stats.getServicesCount(), "measurements");
     var intake = new Intake();
     var taken =
-        new UsageIntake(intake)
+        new UsageSanitizer(intake)
             .stats(stats, id -> isOf(id, nodeId), id -> state.service(id) != null);
     remark(nodeId, intake);
     sessions.add(new DispatchEffect.Measured(nodeId, taken));

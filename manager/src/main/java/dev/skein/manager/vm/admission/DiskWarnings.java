@@ -1,8 +1,8 @@
 package dev.skein.manager.vm.admission;
 
+import dev.skein.manager.capacity.rearrange.Rearrangements;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.plan.rearrange.Rearrangements;
 import dev.skein.manager.plan.reconcile.ReconcilePlanner;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.vm.plan.MigrationRules;

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.plan;
 
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 /// for one state; owned by one thread.
 public final class VolumeTargets {
   private final ClusterState state;
-  private final MoveBoard board;
+  private final TrialPlacement board;
   // The groups that will come, by the id of their target.
   private final Map<String, List<VolumeGroup>> coming = new HashMap<>();
 
@@ -46,7 +46,7 @@ public final class VolumeTargets {
   /// @param ownJobId a job that is not counted
   VolumeTargets(ClusterState state, String ownJobId) {
     this.state = state;
-    this.board = new MoveBoard(state);
+    this.board = new TrialPlacement(state);
     for (var job : VolumeJobs.unfinished(state)) {
       var target = job.getTargetNodeId();
       if (!job.getId().equals(ownJobId)

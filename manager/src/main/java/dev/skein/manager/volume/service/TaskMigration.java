@@ -1,11 +1,11 @@
 package dev.skein.manager.volume.service;
 
+import dev.skein.manager.capacity.rearrange.MovableTasks;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.rearrange.Movable;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.plan.MigrationRules;
@@ -77,7 +77,7 @@ record TaskMigration(
       return ChangeSets.create(
           Kinds.VOLUME_JOB, MoveRules.job(state, move, group.volumes().getFirst(), now));
     }
-    if (!Movable.isMovable(task, state)) {
+    if (!MovableTasks.isMovable(task, state)) {
       throw Rejection.precondition(
           "%s can't be replaced: that needs a running task of a replicated service, which has no"
               + " generic resources and is not being moved already",
@@ -91,6 +91,6 @@ record TaskMigration(
     var service = Objects.requireNonNull(state.service(task.getServiceId()));
 
     return ChangeSets.create(
-        Movable.successor(tasks, service, task, target.getId(), now).setId(id).build());
+        MovableTasks.successor(tasks, service, task, target.getId(), now).setId(id).build());
   }
 }

@@ -204,7 +204,7 @@ final class IntakeTest {
             .addServices(ServiceTraffic.newBuilder().setServiceId("none").setOpen(9))
             .build();
 
-    var taken = new UsageIntake(intake).stats(told, "own"::equals, "web"::equals);
+    var taken = new UsageSanitizer(intake).stats(told, "own"::equals, "web"::equals);
 
     assertThat(taken.getNode().getNanoCpus()).isZero();
     assertThat(taken.getNode().getMemoryBytes()).isEqualTo(Intake.AMOUNT);

@@ -9,11 +9,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.RearrangeAdmission;
+import dev.skein.manager.capacity.admission.RearrangeAdmission;
+import dev.skein.manager.capacity.pack.ReservationPacking;
 import dev.skein.manager.image.state.ServiceImages;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;

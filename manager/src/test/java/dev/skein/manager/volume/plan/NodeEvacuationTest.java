@@ -5,10 +5,10 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.RearrangeAdmission;
+import dev.skein.manager.capacity.admission.RearrangeAdmission;
+import dev.skein.manager.capacity.rearrange.Rearrangements;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.rearrange.Rearrangements;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;

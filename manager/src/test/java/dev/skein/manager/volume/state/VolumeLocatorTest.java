@@ -3,9 +3,9 @@ package dev.skein.manager.volume.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.admission.Admission;
+import dev.skein.manager.capacity.pack.ReservationPacking;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.pack.ReservationPacking;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.explain.Convergence;

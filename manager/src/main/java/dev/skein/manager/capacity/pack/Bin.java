@@ -1,0 +1,134 @@
+package dev.skein.manager.capacity.pack;
+
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.plan.MeasuredDemand;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.model.NodeStates;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.VolumeInventory;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.Locale;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// A node with what the plan has put on it so far.
+final class Bin {
+  /// The share of a node that counts as all of it, with room for rounding errors.
+  static final double FULL = 1 + 1e-9;
+
+  final Node node;
+  final String name;
+  final double cpus;
+  final double memoryBytes;
+  final LoadProfile load;
+  final @Nullable VolumeInventory disk;
+  final Set<PlacementUnit> items = new LinkedHashSet<>();
+
+  /// The items that bring volumes.
+  final Set<PlacementUnit> incoming = new HashSet<>();
+
+  /// The names of the volumes that it has.
+  final Set<String> volumes = new HashSet<>();
+
+  /// The volumes that no replica would take along.
+  final Set<String> leftVolumes = new TreeSet<>();
+
+  /// Whether it may get replicas.
+  boolean isOpen;
+
+  /// Whether moves come to it only if they fit nowhere else.
+  boolean isHeldBack;
+
+  /// Whether it gives up replicas because it is overloaded.
+  boolean isRelieved;
+
+  /// Why it stays, however much room the others have.
+  @Nullable String keeper;
+
+  Bin(Node node, LoadProfile own, @Nullable VolumeInventory disk) {
+    this.disk = disk;
+    this.node = node;
+    this.name = NodeNames.of(node);
+    this.cpus = Math.max(1, node.getDescription().getResources().getNanoCpus()) / 1e9;
+    this.memoryBytes = (double) Math.max(1, node.getDescription().getResources().getMemoryBytes());
+    this.load = own;
+  }
+
+  String id() {
+    return node.getId();
+  }
+
+  /// Adds an item that runs here before any move.
+  void settle(PlacementUnit item) {
+    item.site = this;
+    items.add(item);
+    load.add(item.load, 1);
+  }
+
+  boolean isReady() {
+    return NodeStates.isReady(node);
+  }
+
+  /// Whether its tasks stay unless the plan moves them.
+  boolean isUp() {
+    return isReady() && !Requirements.isDrained(node);
+  }
+
+  boolean isPaused() {
+    return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_PAUSE;
+  }
+
+  boolean isManager() {
+    return node.hasManagerStatus() || node.getSpec().getRole() == NodeRole.NODE_ROLE_MANAGER;
+  }
+
+  int replicas() {
+    return items.stream().mapToInt(item -> item.home == null ? 0 : item.tasks.size()).sum();
+  }
+
+  /// The first reason counts.
+  void keep(String reason) {
+    keeper = keeper == null ? reason : keeper;
+  }
+
+  /// The share of the node that would be used at a position, with a further load.
+  double share(LoadProfile more, int position) {
+    return (load.values[position] + more.values[position])
+        / (position < load.steps() ? cpus : memoryBytes);
+  }
+
+  /// The position at which the node would be fullest.
+  int worst(LoadProfile more) {
+    var cpu = load.peakWith(more, 0);
+    var memory = load.peakWith(more, load.steps());
+    return share(more, cpu) > share(more, memory) ? cpu : memory;
+  }
+
+  /// The share at the peaks of the two loads: at most that at the [#worst] position.
+  double estimate(LoadProfile more) {
+    var cpu = higherSum(more, load.cpuPeak(), more.cpuPeak()) / cpus;
+    var memory = higherSum(more, load.memoryPeak(), more.memoryPeak()) / memoryBytes;
+    return cpu > memory ? cpu : memory;
+  }
+
+  private double higherSum(LoadProfile more, int first, int second) {
+    var a = load.values[first] + more.values[first];
+    var b = load.values[second] + more.values[second];
+    return a > b ? a : b;
+  }
+
+  /// For example `0.40 CPUs at Monday 14:00 UTC`.
+  String lack(LoadProfile more, MeasuredDemand demand) {
+    var position = worst(more);
+    var excess = share(more, position) - 1;
+    var amount =
+        position < load.steps()
+            ? String.format(Locale.ROOT, "%.2f CPUs", Math.ceil(excess * cpus * 100 - 1e-6) / 100)
+            : (long) Math.ceil(excess * memoryBytes / (1 << 20)) + " MiB of memory";
+    return amount + " at " + demand.stepNames().get(position % load.steps());
+  }
+}

@@ -1,0 +1,45 @@
+package dev.skein.manager.capacity.pack;
+
+import dev.skein.manager.plan.schedule.SpreadLabels;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Counts the running replicas of one service by node and by zone, and judges moves by that. A zone
+/// is a list of values of the labels of the service's placement preferences, outermost first.
+final class ReplicaSpread {
+  private final List<String> labels;
+  private final ReplicaCounts nodes = new ReplicaCounts();
+  private final Map<List<String>, Integer> zones = new HashMap<>();
+
+  ReplicaSpread(List<String> labels) {
+    this.labels = labels;
+  }
+
+  void count(Bin bin, int sign) {
+    nodes.add(bin.id(), sign);
+    var values = SpreadLabels.values(bin.node, labels);
+    for (var depth = 1; depth <= values.size(); depth++) {
+      zones.merge(values.subList(0, depth), sign, Integer::sum);
+    }
+  }
+
+  /// Why so many replicas may not go from one node to the other; null if they may.
+  @Nullable String objection(Bin from, Bin to, int replicas) {
+    if (nodes.leavesOneNode(from.id(), to.id(), replicas)) {
+      return "its service would run on one node only";
+    }
+    var left = SpreadLabels.values(from.node, labels);
+    var entered = SpreadLabels.values(to.node, labels);
+    for (var depth = 1; depth <= labels.size(); depth++) {
+      if (!left.get(depth - 1).equals(entered.get(depth - 1))) {
+        var there = zones.getOrDefault(entered.subList(0, depth), 0);
+        return there + replicas <= zones.getOrDefault(left.subList(0, depth), 0)
+            ? null
+            : "its service would be spread worse over " + labels.get(depth - 1);
+      }
+    }
+    return null;
+  }
+}

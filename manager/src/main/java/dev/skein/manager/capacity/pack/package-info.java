@@ -1,0 +1,6 @@
+/// Plans a consolidation by measured usage or by reservations: which nodes can be emptied, and why
+/// the others stay.
+@NullMarked
+package dev.skein.manager.capacity.pack;
+
+import org.jspecify.annotations.NullMarked;

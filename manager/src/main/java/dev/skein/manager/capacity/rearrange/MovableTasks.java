@@ -1,0 +1,122 @@
+package dev.skein.manager.capacity.rearrange;
+
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.FixedAddresses;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Services;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.schedule.Joiners;
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
+import dev.skein.model.SharedNamespaces;
+import dev.skein.proto.v1.Move;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+
+/// Decides which tasks may be moved: running replicas that are alone in their slot.
+public final class MovableTasks {
+  private MovableTasks() {}
+
+  /// Whether the service's replicas may be moved at all. Tasks of global services belong to their
+  /// nodes. For replicas with volumes, ask [TiedReplicas] too.
+  static boolean isMovable(Service service) {
+    // A move starts its task first, so a fixed address would be needed twice.
+    return Services.getsTasks(service)
+        && Defaults.isReplicated(service.getSpec())
+        && !FixedAddresses.areIn(service.getSpec().getTaskTemplate())
+        && SharedNamespaces.owners(service.getSpec()).isEmpty();
+  }
+
+  /// Whether a task on another node may take over from this one now.
+  public static boolean isMovable(Task task, ClusterState state) {
+    if (!DisruptionBudget.isAvailable(task, state)
+        || task.getSlot() == 0
+        // Only the scheduler can assign another node's generic resources.
+        || task.getGenericResourcesCount() > 0
+        || Migrations.isMigrating(state, task)) {
+      return false;
+    }
+    var service = state.service(task.getServiceId());
+    return service != null
+        && isMovable(service)
+        && !Joiners.isJoined(state, service, task)
+        && Lineage.of(state, Slot.of(task)).filling().size() == 1;
+  }
+
+  /// The number of wanted replicas that do not run.
+  static long missing(Service service, ClusterState state) {
+    var running = new HashSet<Integer>();
+    for (var task : state.tasksOfService(service.getId())) {
+      if (DisruptionBudget.isAvailable(task, state)) {
+        running.add(task.getSlot());
+      }
+    }
+    return Math.max(0, Defaults.replicas(service.getSpec()) - running.size());
+  }
+
+  /// The task's move, which is live if it can be.
+  public static Move move(ClusterState state, Task task, String toNodeId) {
+    var target = Objects.requireNonNull(state.node(toNodeId));
+    return Move.newBuilder()
+        .setLive(task.getStatus().hasVm() && MigrationRules.whyNot(state, task, target) == null)
+        .setTaskId(task.getId())
+        .setServiceId(task.getServiceId())
+        .setSlot(task.getSlot())
+        .setFromNodeId(task.getNodeId())
+        .setToNodeId(toNodeId)
+        .build();
+  }
+
+  /// Says which virtual machines the moves restart, and why.
+  public static List<String> warnings(ClusterState state, List<Move> moves) {
+    var warnings = new ArrayList<String>();
+    for (var move : moves) {
+      var task = state.task(move.getTaskId());
+      var target = state.node(move.getToNodeId());
+      var why =
+          task != null && task.getStatus().hasVm() && !move.getLive() && target != null
+              ? MigrationRules.whyNot(state, task, target)
+              : null;
+      if (task != null && why != null) {
+        warnings.add(MigrationRules.warning(state, task, why));
+      }
+    }
+    return warnings;
+  }
+
+  /// The task that starts on another node, and then takes over from this one.
+  public static Task.Builder successor(
+      TaskFactory tasks, Service service, Task task, String toNodeId, Instant now) {
+    return tasks
+        .create(service, Slot.of(task), task.getSpecVersion(), TaskState.TASK_STATE_RUNNING, now)
+        .setNodeId(toNodeId)
+        .setMovedFrom(task.getId())
+        .setRestarts(task.getRestarts())
+        .setRestartStreak(task.getRestartStreak());
+  }
+
+  /// The nodes that are ready and active.
+  public static List<Node> usableNodes(ClusterState state) {
+    return state.nodes().values().stream()
+        .filter(NodeStates::isReady)
+        .filter(NodeStates::isActive)
+        .toList();
+  }
+
+  /// A replica's name for users, for example `web.3`.
+  public static String name(ClusterState state, String serviceId, int slot) {
+    var service = state.service(serviceId);
+    return (service == null ? serviceId : service.getSpec().getName()) + "." + slot;
+  }
+}

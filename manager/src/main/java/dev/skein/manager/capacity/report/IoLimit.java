@@ -1,0 +1,44 @@
+package dev.skein.manager.capacity.report;
+
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.model.Quantity;
+import dev.skein.proto.v1.Node;
+import java.util.Optional;
+
+/// What a node's disks and links can carry, which no node measures: a label's value, or else a
+/// reference rate.
+enum IoLimit {
+  DISK("disk-rate", 200L << 20),
+  NETWORK("network-rate", 125_000_000);
+
+  private final String label;
+  private final long reference;
+
+  IoLimit(String label, long reference) {
+    this.label = label;
+    this.reference = reference;
+  }
+
+  /// Bytes per second.
+  long of(Node node) {
+    var stated = stated(node);
+    return stated > 0 ? stated : reference;
+  }
+
+  Optional<String> warning(Node node) {
+    return stated(node) > 0
+        ? Optional.empty()
+        : Optional.of(
+            "the label %s of node %s is ignored: give bytes per second, such as 500m"
+                .formatted(label, NodeNames.of(node)));
+  }
+
+  private long stated(Node node) {
+    var text = node.getSpec().getLabelsMap().get(label);
+    try {
+      return text == null ? reference : Quantity.bytes(text);
+    } catch (IllegalArgumentException e) {
+      return 0;
+    }
+  }
+}

@@ -1,0 +1,43 @@
+package dev.skein.manager.capacity.usage;
+
+import java.time.Duration;
+import java.util.List;
+
+/// A length of steps, and how long they are kept. All times are in seconds, and steps begin at
+/// multiples of their length since 1970.
+enum RetentionTier {
+  FINE(10, Duration.ofHours(6)),
+  MINUTE(60, Duration.ofDays(1)),
+  TEN_MINUTES(600, Duration.ofDays(7)),
+  HOUR(3600, Duration.ofDays(35));
+
+  /// From the finest.
+  static final List<RetentionTier> ALL = List.of(values());
+
+  final int step;
+  final long kept;
+
+  RetentionTier(int step, Duration kept) {
+    this.step = step;
+    this.kept = kept.toSeconds();
+  }
+
+  /// Not of [#FINE].
+  RetentionTier finer() {
+    return ALL.get(ALL.indexOf(this) - 1);
+  }
+
+  long stepAt(long time) {
+    return time - Math.floorMod(time, step);
+  }
+
+  long oldestStep(long now) {
+    return stepAt(now - kept);
+  }
+
+  /// The step's place in the ring. There is one to spare, so that a late copy of the oldest step
+  /// does not replace the newest.
+  long slot(long start) {
+    return Math.floorMod(start / step, kept / step + 1);
+  }
+}

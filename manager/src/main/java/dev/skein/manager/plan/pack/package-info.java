@@ -1,6 +1,0 @@
-/// Plans a consolidation by measured usage or by reservations: which nodes can be emptied, and why
-/// the others stay.
-@NullMarked
-package dev.skein.manager.plan.pack;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Moves running replicas to other nodes: to spread them evenly, or to empty nodes.
-@NullMarked
-package dev.skein.manager.plan.rearrange;
-
-import org.jspecify.annotations.NullMarked;

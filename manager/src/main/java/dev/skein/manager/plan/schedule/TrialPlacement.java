@@ -1,0 +1,113 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// The tasks on the nodes of a state, to try out moves. Moves only affect this board. Nodes are
+/// loaded when first asked about. Owned by one thread.
+public final class TrialPlacement {
+  private final ClusterState state;
+  private final Occupancy occupancy = new Occupancy();
+  private final Set<String> loaded = new HashSet<>();
+  private final Map<String, ServiceRevisions> services = new HashMap<>();
+
+  public TrialPlacement(ClusterState state) {
+    this.state = state;
+  }
+
+  private NodeUse use(String nodeId) {
+    if (loaded.add(nodeId)) {
+      occupancy.load(state, nodeId);
+    }
+    return occupancy.of(nodeId);
+  }
+
+  /// A service with the requirements of its revisions; null when it is gone.
+  public @Nullable ServiceRevisions revisions(String serviceId) {
+    var service = state.service(serviceId);
+    return service == null
+        ? null
+        : services.computeIfAbsent(serviceId, _ -> new ServiceRevisions(service));
+  }
+
+  /// Whether the scheduler would place a task like this one on the node, and leave it there.
+  public boolean mayTake(Node node, Task task) {
+    var revisions = revisions(task.getServiceId());
+    return revisions != null
+        && revisions.requirementsOf(task).refusalOf(node) == null
+        && refusalOf(node, List.of(task)) == null;
+  }
+
+  /// Why the scheduler would not place all of these tasks on the node; null if it would.
+  public @Nullable Refusal refusalOf(Node node, List<Task> tasks) {
+    use(node.getId());
+    var task = tasks.getFirst();
+    var asked = occupancy.requirementsOf(task, state);
+    var refusal = asked.refusalOf(node);
+    if (refusal == null) {
+      refusal = occupancy.refusalOf(node, Occupancy.group(task), asked);
+    }
+    if (refusal == null && tasks.size() > 1) {
+      var assigned = assign(task, node);
+      refusal = refusalOf(node, tasks.subList(1, tasks.size()));
+      remove(assigned, node.getId());
+    }
+    return refusal;
+  }
+
+  /// Why the node can't be the home of a task like this one, in words; null if it can.
+  public @Nullable String whyNot(Node node, Task task) {
+    var refusal = refusalOf(node, List.of(task));
+    return refusal == null || refusal == Refusal.STARTING
+        ? null
+        : PlacementReasons.reason(
+            refusal, node, task, occupancy.requirementsOf(task, state), occupancy);
+  }
+
+  /// Adds a task like this one to the node, and returns it with the generic resources that it gets.
+  public Task assign(Task task, Node node) {
+    var claimed = use(node.getId()).claim(node, occupancy.requirementsOf(task, state));
+    var assigned =
+        claimed.isEmpty()
+            ? task
+            : task.toBuilder().clearGenericResources().addAllGenericResources(claimed).build();
+    occupancy.take(node.getId(), assigned);
+    return assigned;
+  }
+
+  /// Takes a task off a node.
+  public void remove(Task task, String nodeId) {
+    use(nodeId);
+    occupancy.giveBack(nodeId, task);
+  }
+
+  /// Moves a task to another node.
+  public void move(Task task, String fromNodeId, String toNodeId) {
+    remove(task, fromNodeId);
+    add(task, toNodeId);
+  }
+
+  /// Adds a task that will come to a node while another like it stays where it is.
+  public void add(Task task, String toNodeId) {
+    use(toNodeId);
+    occupancy.take(toNodeId, task);
+  }
+
+  /// The number of a service's tasks on the node, without those that stop.
+  public int tasksOf(String serviceId, String nodeId) {
+    use(nodeId);
+    return occupancy.copiesOn(nodeId, serviceId);
+  }
+
+  /// The number of tasks on the node, without those that stop.
+  public int tasks(String nodeId) {
+    return use(nodeId).taskCount();
+  }
+}

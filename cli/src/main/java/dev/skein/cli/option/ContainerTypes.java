@@ -7,10 +7,10 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Fields;
 import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Flag;
@@ -123,8 +123,8 @@ public final class ContainerTypes {
   }
 
   /// Returns variables as a Compose mapping.
-  public static Block environment(List<String> variables) {
-    var environment = new Block();
+  public static YamlMapping environment(List<String> variables) {
+    var environment = new YamlMapping();
     for (var variable : variables) {
       var parts = variable.split("=", 2);
       environment.set(parts[0], parts.length > 1 ? parts[1] : JsonNull.INSTANCE);
@@ -212,14 +212,14 @@ public final class ContainerTypes {
     return all;
   }
 
-  private static Block ulimits(List<Fields> limits) {
-    var all = new Block();
+  private static YamlMapping ulimits(List<UnreadFields> limits) {
+    var all = new YamlMapping();
     for (var limit : limits) {
       var soft = limit.number("Soft");
       var hard = limit.number("Hard");
       all.set(
           limit.text("Name"),
-          soft == hard ? soft : new Block().set("soft", soft).set("hard", hard));
+          soft == hard ? soft : new YamlMapping().set("soft", soft).set("hard", hard));
     }
     return all;
   }
@@ -250,7 +250,7 @@ public final class ContainerTypes {
     return device;
   }
 
-  private static String deviceText(Fields device) {
+  private static String deviceText(UnreadFields device) {
     return String.join(
         ":",
         device.text("PathOnHost"),

@@ -2,9 +2,9 @@ package dev.skein.cli.option;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Fields;
 import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.UnreadFields;
+import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.UsageException;
@@ -29,7 +29,7 @@ final class PlacementTypes {
               (placement, field) ->
                   placement.each(field).stream()
                       .map(each -> each.at("Spread").take("SpreadDescriptor"))
-                      .map(label -> new Block().put("spread", label))
+                      .map(label -> new YamlMapping().put("spread", label))
                       .toList())
           .shownEach((sheet, label, each) -> sheet.inner(label, Json.text(each, SPREAD)));
 
@@ -108,12 +108,14 @@ final class PlacementTypes {
     return resource;
   }
 
-  private static List<Block> resources(List<Fields> all) {
+  private static List<YamlMapping> resources(List<UnreadFields> all) {
     return all.stream()
         .filter(each -> each.has("DiscreteResourceSpec"))
         .map(each -> each.at("DiscreteResourceSpec"))
-        .map(each -> new Block().put("kind", each.take("Kind")).put("value", each.take("Value")))
-        .map(each -> new Block().put("discrete_resource_spec", each))
+        .map(
+            each ->
+                new YamlMapping().put("kind", each.take("Kind")).put("value", each.take("Value")))
+        .map(each -> new YamlMapping().put("discrete_resource_spec", each))
         .toList();
   }
 }

@@ -1,8 +1,8 @@
 package dev.skein.cli.option;
 
 import com.google.gson.JsonObject;
-import dev.skein.cli.compose.model.Fields;
 import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Failures;
 import dev.skein.cli.framework.Flag;
@@ -168,7 +168,7 @@ final class SecurityTypes {
   }
 
   /// A seccomp profile is left over, because a Compose file can only name one.
-  private static List<String> options(Fields privileges) {
+  private static List<String> options(UnreadFields privileges) {
     var options = new ArrayList<String>();
     if (privileges.flag("NoNewPrivileges")) {
       options.add("no-new-privileges:true");

@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Fields;
 import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.UnreadFields;
+import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
@@ -160,12 +160,12 @@ public final class ServiceOption {
   }
 
   /// Moves the field from a spec to its key in a service of a Compose file.
-  public void export(Fields spec, Block service) {
-    Fields message = new Fields(part.in(spec.json()));
+  public void export(UnreadFields spec, YamlMapping service) {
+    UnreadFields message = new UnreadFields(part.in(spec.json()));
     defaults.forEach(usual -> message.without(field, usual));
     if (message.has(field)) {
-      JsonElement value = Block.element(type.writer().apply(message, field));
-      if (exportsZero ? !value.isJsonNull() : !Block.isEmpty(value)) {
+      JsonElement value = YamlMapping.element(type.writer().apply(message, field));
+      if (exportsZero ? !value.isJsonNull() : !YamlMapping.isEmpty(value)) {
         Json.set(service.json(), key, value);
       }
     }

@@ -3,8 +3,8 @@ package dev.skein.cli.option;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.compose.model.Fields;
 import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
@@ -36,7 +36,7 @@ record ValueType(
     Flag flag,
     Editor editor,
     Function<Setting, Optional<?>> reader,
-    BiFunction<Fields, String, Object> writer,
+    BiFunction<UnreadFields, String, Object> writer,
     Printer printer) {
 
   /// What a field holds, in protobuf's terms.
@@ -74,7 +74,7 @@ record ValueType(
 
   static final ValueType BYTES =
       single(Kind.INTEGER, "bytes", Quantity::bytes)
-          .written(Fields::size)
+          .written(UnreadFields::size)
           .shownIfPositive(Human::bytes);
 
   static final ValueType CPUS =
@@ -84,7 +84,7 @@ record ValueType(
 
   static final ValueType DURATION =
       single(Kind.DURATION, "duration", GoDuration::parse)
-          .written(Fields::duration)
+          .written(UnreadFields::duration)
           .shownIfPositive(GoDuration::format);
 
   /// A duration for which 0 means the default. Docker's client leaves such a zero out of a spec.
@@ -120,7 +120,7 @@ record ValueType(
         Flag.of("", name, "", parser),
         (spec, path, arguments, flag) -> arguments.copy(flag, spec, path),
         given -> given.read(parser),
-        Fields::take,
+        UnreadFields::take,
         (sheet, label, value) -> sheet.innerIf(label, value.getAsString()));
   }
 
@@ -206,7 +206,7 @@ record ValueType(
         });
   }
 
-  ValueType written(BiFunction<Fields, String, Object> other) {
+  ValueType written(BiFunction<UnreadFields, String, Object> other) {
     return new ValueType(kind, flag, editor, reader, other, printer);
   }
 
@@ -240,7 +240,7 @@ record ValueType(
     return shown((sheet, label, amount) -> sheet.innerIf(label, amount.getAsLong(), text));
   }
 
-  private static String cpus(Fields message, String field) {
+  private static String cpus(UnreadFields message, String field) {
     long nanos = message.number(field);
     return nanos == 0 ? "" : BigDecimal.valueOf(nanos, 9).stripTrailingZeros().toPlainString();
   }

@@ -69,7 +69,7 @@ public final class YamlDocument {
             .setBufferSize(text.length() + 2)
             .build();
     try {
-      var spaced = Tabs.spaced(text, settings);
+      var spaced = TabNormalizer.spaced(text, settings);
       checkLimits(new Parse(settings).parseString(spaced));
       var roots = new ArrayList<Node>();
       for (var document : new Compose(settings).composeAllFromString(spaced)) {

@@ -6,9 +6,9 @@ import com.google.gson.JsonObject;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.cli.compose.convert.Conversion;
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.compose.model.Diagnostics;
+import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.compose.read.SchemaKeys;
@@ -87,15 +87,18 @@ class ServiceOptionsTest {
     Files.writeString(
         directory.resolve("compose.yaml"),
         "name: shop\nservices: {web: {image: a, " + nested + closing);
-    var problems = new Problems();
+    var problems = new Diagnostics();
 
     var project = ComposeFiles.load(ComposeOptions.in(directory, Map.of()), problems);
     assertThat(problems.errors()).isEmpty();
     var spec =
-        Conversion.of(Objects.requireNonNull(project), problems).content().getServices(0).getSpec();
+        ConvertedStack.of(Objects.requireNonNull(project), problems)
+            .content()
+            .getServices(0)
+            .getSpec();
 
     var value = Json.at(ProtoJson.toJson(spec), option.path());
-    assertThat(value).isNotNull().matches(each -> !Block.isEmpty(each), "is not empty");
+    assertThat(value).isNotNull().matches(each -> !YamlMapping.isEmpty(each), "is not empty");
     assertThat(problems.warnings()).noneMatch(warning -> warning.contains(key + ": has no effect"));
   }
 

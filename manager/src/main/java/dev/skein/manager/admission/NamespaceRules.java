@@ -2,8 +2,8 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Mode;
 import dev.skein.model.Networks;
 import dev.skein.model.RuntimeKind;

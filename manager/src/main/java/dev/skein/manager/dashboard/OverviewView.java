@@ -3,12 +3,12 @@ package dev.skein.manager.dashboard;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
 import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.RepositoryHealth;

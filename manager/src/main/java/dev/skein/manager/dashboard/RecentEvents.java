@@ -7,9 +7,9 @@ import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
 import dev.skein.manager.access.read.Redaction;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Event;

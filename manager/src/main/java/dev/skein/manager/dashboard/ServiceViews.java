@@ -10,7 +10,7 @@ import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.stack.Differences;
+import dev.skein.manager.stack.RevisionDiff;
 import dev.skein.model.Mode;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
@@ -181,7 +181,8 @@ record ServiceViews(ViewContext survey) {
       view.setRollout(rollout(standing));
     }
     if (service.hasPreviousSpec()) {
-      view.addAllChanges(shown(Differences.between(survey.state, service.getPreviousSpec(), spec)));
+      view.addAllChanges(
+          shown(RevisionDiff.between(survey.state, service.getPreviousSpec(), spec)));
     }
     return view.build();
   }

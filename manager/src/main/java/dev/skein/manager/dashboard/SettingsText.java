@@ -2,7 +2,7 @@ package dev.skein.manager.dashboard;
 
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.query.ObjectView;
-import dev.skein.manager.stack.Differences;
+import dev.skein.manager.stack.RevisionDiff;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Quantity;
 import dev.skein.model.Vms;
@@ -57,7 +57,7 @@ final class SettingsText {
     // The values of each setting, by the key of their element.
     var settings = new TreeMap<String, Map<String, List<String>>>();
     for (var field :
-        Differences.between(state, ServiceSpec.getDefaultInstance(), service.getSpec())) {
+        RevisionDiff.between(state, ServiceSpec.getDefaultInstance(), service.getSpec())) {
       var path = PATH.matcher(NAMESAKE.matcher(field.getPath()).replaceFirst("$1$2"));
       if (!path.matches() || !field.hasAfter() || LEFT_OUT.matcher(field.getPath()).find()) {
         continue;

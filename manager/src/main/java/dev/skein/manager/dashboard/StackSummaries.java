@@ -6,10 +6,10 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.stack.Differences;
+import dev.skein.manager.stack.RevisionDiff;
 import dev.skein.manager.stack.StackViews;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.SharedVolumes;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
@@ -172,7 +172,7 @@ record StackSummaries(ViewContext survey) {
     if (stack == null) {
       throw Rejection.notFound("stack %s not found, or without revisions", query.getRef());
     }
-    var view = Differences.ofRevision(survey.state, stack, query.getRevision()).toBuilder();
+    var view = RevisionDiff.ofRevision(survey.state, stack, query.getRevision()).toBuilder();
     for (var change : view.getChangesBuilderList()) {
       var fields = new ServiceViews(survey).shown(change.getFieldsList());
       change.clearFields().addAllFields(fields);

@@ -1,5 +1,6 @@
 package dev.skein.manager.fact;
 
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.SharedVolumes;

@@ -3,7 +3,7 @@ package dev.skein.manager.plan;
 import com.google.protobuf.Message;
 import dev.skein.manager.fact.Lineages;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;

@@ -5,7 +5,7 @@ import com.google.protobuf.Timestamp;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;

@@ -5,12 +5,12 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.manager.admission.ShippedMounts;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.Defaults;
@@ -74,13 +74,13 @@ final class ServiceStep {
       Instant now) {
     this.stack = stack;
     this.revision = Stacks.latest(stack);
-    this.spec = Definitions.withExternalFiles(state, wanted.getSpec());
+    this.spec = DefinitionMapper.withExternalFiles(state, wanted.getSpec());
     this.running = state.serviceByName(spec.getName());
     this.auth = stack.getRegistryAuthsOrDefault(registry(spec), RegistryAuth.getDefaultInstance());
     this.present =
         running == null
             ? ServiceSpec.getDefaultInstance()
-            : Definitions.withNetworkNames(state, running.getSpec());
+            : DefinitionMapper.withNetworkNames(state, running.getSpec());
     spec = VmImageRules.filled(state, present, Repositories.filled(state, present, spec));
     var level = Features.level(state.cluster());
     if (running == null) {
@@ -209,30 +209,30 @@ final class ServiceStep {
   ///
   /// @param id for a new service
   /// @return warnings for the user
-  List<String> apply(Scratch scratch, String id) throws Rejection {
-    var stored = scratch.state().serviceByName(spec.getName());
+  List<String> apply(TrialState trial, String id) throws Rejection {
+    var stored = trial.state().serviceByName(spec.getName());
     if (stored != null) {
-      Resources.requireOwn(Kinds.SERVICE, stored, stack.getSpec().getName());
+      ResourceSteps.requireOwn(Kinds.SERVICE, stored, stack.getSpec().getName());
     }
     if (stored != null && action == Action.WATCH) {
-      scratch.update(Kinds.SERVICE, marked(stored.toBuilder()));
+      trial.update(Kinds.SERVICE, marked(stored.toBuilder()));
       return List.of();
     }
-    requireExternals(scratch.state(), spec);
+    requireExternals(trial.state(), spec);
     var admitted =
-        scratch.check(
+        trial.check(
             stored == null
                 ? new Mutation.CreateService(
                     CreateServiceRequest.newBuilder().setSpec(spec).setRegistryAuth(auth).build(),
                     id,
-                    scratch.now())
+                    trial.now())
                 : new Mutation.UpdateService(
                     UpdateServiceRequest.newBuilder()
                         .setRef(stored.getId())
                         .setSpec(spec)
                         .setRegistryAuth(auth)
                         .build(),
-                    scratch.now()));
+                    trial.now()));
     var change = admitted.changes().getFirst();
     var service =
         (stored == null ? change.getCreate() : change.getUpdate()).getService().toBuilder();
@@ -246,13 +246,13 @@ final class ServiceStep {
     } else if (skipsRun() && beginsRun && !isForced) {
       service.getJobStatusBuilder().setWaiting(true);
     }
-    StopStart.resume(service, scratch.now());
+    StopStartSteps.resume(service, trial.now());
     if (revision.getRestores() > 0) {
       // A rollback does not hold at canaries.
       service.setPromotedVersion(service.getSpecVersion());
     }
     var marked = marked(service);
-    scratch.apply(List.of(stored == null ? ChangeSets.create(marked) : ChangeSets.update(marked)));
+    trial.apply(List.of(stored == null ? ChangeSets.create(marked) : ChangeSets.update(marked)));
     return admitted.warnings();
   }
 

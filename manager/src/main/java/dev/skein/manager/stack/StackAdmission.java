@@ -5,9 +5,9 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.SpecCheck;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.schedule.SharedVolumeAffinity;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
@@ -88,7 +88,7 @@ public final class StackAdmission {
     }
     var name = request.getName();
     var stack = StackHistories.withCompleted(state, withAuths(storedOrNew(state, name), request));
-    var problems = new Problems();
+    var problems = new StackErrors();
     var timeout =
         request.hasTimeout() ? Times.duration(request.getTimeout()) : StackHistories.TIMEOUT;
     if (!timeout.isPositive() || timeout.compareTo(TIMEOUT_MAX) > 0) {
@@ -97,7 +97,7 @@ public final class StackAdmission {
     if (request.getContent().getServicesCount() == 0) {
       problems.add("stack " + name, "it has no service: add one, or remove the stack");
     }
-    var draft = new Draft(state, stack, request, ids, problems, now);
+    var draft = new DefinitionBuilder(state, stack, request, ids, problems, now);
     var definition = draft.definition().setId(ids.apply("definition")).build();
     // The definition comes first, because it keeps its versions from being collected.
     var changes = new ArrayList<>(stored(state, definition, name, problems));
@@ -111,21 +111,18 @@ public final class StackAdmission {
             .setPrune(request.getPrune())
             .addAllRemovals(draft.removals());
     var next = StackHistories.begun(stack, revision, now);
-    var rehearsal =
-        rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
-    rehearsal.answer().addAllWarnings(draft.warnings());
-    rehearsal.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
+    var dryRun = rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
+    dryRun.answer().addAllWarnings(draft.warnings());
+    dryRun.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
     if (!DeployerRights.limits(principal)) {
       var specs = definition.getServicesList().stream().map(StackService::getSpec).toList();
-      rehearsal.answer().addAllWarnings(Orphans.ofRenamedProject(state, name, specs));
+      dryRun.answer().addAllWarnings(OrphanedServices.ofRenamedProject(state, name, specs));
     }
-    if (isCurrent(state, stack, definition, revision, rehearsal)) {
-      return unchanged(stack, rehearsal);
+    if (isCurrent(state, stack, definition, revision, dryRun)) {
+      return unchanged(stack, dryRun);
     }
-    var running = Definitions.ofRunning(state, name).setId(ids.apply("running")).build();
-    if (stack.getRevisionsCount() == 0
-        && running.getServicesCount() > 0
-        && !rehearsal.isNeedless()) {
+    var running = DefinitionMapper.ofRunning(state, name).setId(ids.apply("running")).build();
+    if (stack.getRevisionsCount() == 0 && running.getServicesCount() > 0 && !dryRun.isNeedless()) {
       changes.addAll(0, stored(state, running, name, problems));
       problems.throwAny();
       var found =
@@ -135,8 +132,8 @@ public final class StackAdmission {
               .setMessage("the stack as another client had deployed it");
       stack = StackHistories.begun(stack, found, now);
     }
-    revision.setMessage(summary(rehearsal.answer().getChangesList()));
-    return decided(state, StackHistories.begun(stack, revision, now), rehearsal, changes);
+    revision.setMessage(summary(dryRun.answer().getChangesList()));
+    return decided(state, StackHistories.begun(stack, revision, now), dryRun, changes);
   }
 
   /// Refuses before any other error can tell of another stack.
@@ -188,10 +185,10 @@ public final class StackAdmission {
     }
     var revision = signed(StackHistories.restoring(state, stack, target));
     var next = StackHistories.begun(stack, revision, now);
-    var rehearsal = rehearse(state, List.of(), next, List.of(), new Problems());
-    return isCurrent(state, stack, Stacks.definition(state, target), revision, rehearsal)
-        ? unchanged(stack, rehearsal)
-        : decided(state, next, rehearsal, List.of());
+    var dryRun = rehearse(state, List.of(), next, List.of(), new StackErrors());
+    return isCurrent(state, stack, Stacks.definition(state, target), revision, dryRun)
+        ? unchanged(stack, dryRun)
+        : decided(state, next, dryRun, List.of());
   }
 
   /// Removes the stack with all that belongs to it, unless something outside uses that.
@@ -200,24 +197,24 @@ public final class StackAdmission {
       throw invalid("no stack was named");
     }
     requireSeen(name);
-    var scratch = new Scratch(state, now);
+    var trial = new TrialState(state, now);
     var stack = state.byName(Kinds.STACK, name);
     if (stack != null && stack.getSpec().getName().equals(name)) {
-      scratch.apply(StackHistories.removal(stack));
+      trial.apply(StackHistories.removal(stack));
     }
     for (var service : state.services().values()) {
-      Resources.removeService(scratch, name, service.getSpec().getName());
+      ResourceSteps.removeService(trial, name, service.getSpec().getName());
     }
-    var warnings = Resources.prune(scratch, name, StackDefinition.getDefaultInstance());
-    if (scratch.changes().isEmpty() && warnings.isEmpty()) {
+    var warnings = ResourceSteps.prune(trial, name, StackDefinition.getDefaultInstance());
+    if (trial.changes().isEmpty() && warnings.isEmpty()) {
       throw Rejection.notFound("stack %s not found", name);
     }
     var answer =
         DeployStackResponse.newBuilder()
-            .addAllChanges(Rehearsal.removals(state, scratch.state(), name))
-            .addAllWarnings(DiskWarnings.between(state, scratch.state()))
+            .addAllChanges(DeploymentDryRun.removals(state, trial.state(), name))
+            .addAllWarnings(DiskWarnings.between(state, trial.state()))
             .addAllWarnings(warnings);
-    return new Decision(answer.build(), scratch.changes());
+    return new Decision(answer.build(), trial.changes());
   }
 
   private Stack storedOrNew(ClusterState state, String name) throws Rejection {
@@ -259,7 +256,7 @@ public final class StackAdmission {
   }
 
   private static List<Change> stored(
-      ClusterState state, StackDefinition definition, String name, Problems problems) {
+      ClusterState state, StackDefinition definition, String name, StackErrors problems) {
     if (definition.getSerializedSize() > DEFINITION_BYTES) {
       problems.add(
           "stack " + name,
@@ -282,22 +279,21 @@ public final class StackAdmission {
   }
 
   /// @param logins those that the request brings
-  private Rehearsal rehearse(
+  private DeploymentDryRun rehearse(
       ClusterState state,
       List<Change> staged,
       Stack stack,
       Collection<RegistryAuth> logins,
-      Problems problems)
+      StackErrors problems)
       throws Rejection {
-    var scratch = new Scratch(state, now);
-    scratch.apply(staged);
-    var rehearsal = new Rehearsal(scratch, stack, ids, problems);
+    var trial = new TrialState(state, now);
+    trial.apply(staged);
+    var dryRun = new DeploymentDryRun(trial, stack, ids, problems);
     problems.throwAny();
     if (DeployerRights.limits(principal)) {
-      new DeployerRights(principal, state, scratch.state())
-          .check(scratch.changes(), logins::contains);
+      new DeployerRights(principal, state, trial.state()).check(trial.changes(), logins::contains);
     }
-    return rehearsal;
+    return dryRun;
   }
 
   /// Whether the request needs no revision: all is as it asks, or it repeats the running
@@ -307,7 +303,7 @@ public final class StackAdmission {
       Stack stack,
       StackDefinition definition,
       StackRevision.Builder asked,
-      Rehearsal rehearsal) {
+      DeploymentDryRun dryRun) {
     var stored = state.objects(Kinds.STACK).get(stack.getId());
     if (stored == null) {
       return false;
@@ -325,24 +321,24 @@ public final class StackAdmission {
             && definition.getSecretsList().equals(present.getSecretsList())
             && definition.getConfigsList().equals(present.getConfigsList());
     var isDone =
-        rehearsal.isNeedless() && latest.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
-    return (isRepeated || isDone) && Definitions.isSame(definition, present);
+        dryRun.isNeedless() && latest.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+    return (isRepeated || isDone) && DefinitionMapper.isSame(definition, present);
   }
 
-  private static Decision unchanged(Stack stack, Rehearsal rehearsal) {
+  private static Decision unchanged(Stack stack, DeploymentDryRun dryRun) {
     return new Decision(
-        rehearsal.answer().setRevision(Stacks.latest(stack).getNumber()).build(), List.of());
+        dryRun.answer().setRevision(Stacks.latest(stack).getNumber()).build(), List.of());
   }
 
   private static Decision decided(
-      ClusterState state, Stack stack, Rehearsal rehearsal, List<Change> before) {
+      ClusterState state, Stack stack, DeploymentDryRun dryRun, List<Change> before) {
     var changes = new ArrayList<>(before);
     changes.add(
         state.objects(Kinds.STACK).containsKey(stack.getId())
             ? ChangeSets.update(Kinds.STACK, stack)
             : ChangeSets.create(Kinds.STACK, stack));
     return new Decision(
-        rehearsal.answer().setRevision(Stacks.latest(stack).getNumber()).build(), changes);
+        dryRun.answer().setRevision(Stacks.latest(stack).getNumber()).build(), changes);
   }
 
   /// For example `update service shop_web, create secret shop_key`.

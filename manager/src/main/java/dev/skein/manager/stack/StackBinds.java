@@ -2,8 +2,8 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.model.Features;

@@ -2,7 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Features;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -144,7 +144,7 @@ final class StackHistories {
   static Stack failed(
       ClusterState state,
       Stack stack,
-      Deployment.Failure failure,
+      DeploymentTracker.Failure failure,
       List<StackServiceStatus> services,
       Instant now) {
     var revision =

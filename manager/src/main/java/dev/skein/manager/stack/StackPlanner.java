@@ -6,7 +6,6 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.fact.Endpoints;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
@@ -16,6 +15,7 @@ import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.Wake;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
@@ -65,23 +65,23 @@ public final class StackPlanner implements Planner {
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
     var changes = new ArrayList<Change>();
     var wakes = new ArrayList<Wake>();
-    var scratch = new Scratch(state, now);
+    var trial = new TrialState(state, now);
     for (var stack : state.objects(Kinds.STACK).values()) {
       if (!Stacks.isDeploying(stack) || !concerns(dirty, state, stack)) {
         continue;
       }
-      var step = new Step(scratch, stack);
+      var step = new Step(trial, stack);
       var after = step.take();
       try {
         step.checkRights();
       } catch (Rejection refused) {
-        scratch = new Scratch(state, now);
-        var failure = new Deployment.Failure(refused.getMessage(), "");
+        trial = new TrialState(state, now);
+        var failure = new DeploymentTracker.Failure(refused.getMessage(), "");
         after = StackHistories.failed(state, stack, failure, List.of(), now);
       }
-      if (!scratch.changes().isEmpty() || !after.equals(stack)) {
+      if (!trial.changes().isEmpty() || !after.equals(stack)) {
         changes.add(ChangeSets.update(Kinds.STACK, after));
-        changes.addAll(scratch.changes());
+        changes.addAll(trial.changes());
         // The stack's change causes the next round, in which the other stacks have their turn.
         break;
       }
@@ -132,7 +132,7 @@ public final class StackPlanner implements Planner {
 
   /// The next step of one deployment. It changes no object twice.
   private final class Step {
-    private final Scratch scratch;
+    private final TrialState trial;
     private final Stack stack;
     private final String name;
     private final StackRevision revision;
@@ -142,11 +142,11 @@ public final class StackPlanner implements Planner {
     private String subject = "";
     private Instant changesAt;
 
-    Step(Scratch scratch, Stack stack) {
-      this.scratch = scratch;
+    Step(TrialState trial, Stack stack) {
+      this.trial = trial;
       this.stack = stack;
-      this.state = scratch.state();
-      this.now = scratch.now();
+      this.state = trial.state();
+      this.now = trial.now();
       this.name = stack.getSpec().getName();
       this.revision = Stacks.latest(stack);
       this.definition = Stacks.definition(state, revision);
@@ -159,8 +159,8 @@ public final class StackPlanner implements Planner {
 
     /// @return the stack after the step
     Stack take() {
-      var deployment = new Deployment(state, stack, now);
-      Deployment.Failure failure;
+      var deployment = new DeploymentTracker(state, stack, now);
+      DeploymentTracker.Failure failure;
       try {
         if (definition.getId().isEmpty()) {
           throw Rejection.invalid("the revision was not stored in time: deploy it again");
@@ -171,7 +171,7 @@ public final class StackPlanner implements Planner {
             return stack;
           }
           var prepared = StackHistories.withLatest(stack, revision.toBuilder().setPrepared(true));
-          return new Step(scratch, prepared).take();
+          return new Step(trial, prepared).take();
         }
         if (deployment.allAre(STACK_SERVICE_STATE_DONE)) {
           prune();
@@ -187,7 +187,7 @@ public final class StackPlanner implements Planner {
           return stack;
         }
       } catch (Rejection refused) {
-        failure = new Deployment.Failure(subject + refused.getMessage(), "");
+        failure = new DeploymentTracker.Failure(subject + refused.getMessage(), "");
       }
       return StackHistories.failed(state, stack, failure, deployment.statuses(), now);
     }
@@ -196,51 +196,51 @@ public final class StackPlanner implements Planner {
     /// rollback after a failure. Only the request could tell which logins were the deployer's.
     void checkRights() throws Rejection {
       if (revision.hasDeployer() && !isIdle()) {
-        new DeployerRights(revision.getDeployer(), state, scratch.state())
-            .check(scratch.changes(), _ -> true);
+        new DeployerRights(revision.getDeployer(), state, trial.state())
+            .check(trial.changes(), _ -> true);
       }
     }
 
     private boolean isIdle() {
-      return scratch.changes().isEmpty();
+      return trial.changes().isEmpty();
     }
 
     private void prepare() throws Rejection {
       for (var network : definition.getNetworksList()) {
         subject = "network " + network.getName() + ": ";
-        Resources.createNetwork(scratch, name, network, ids.next());
+        ResourceSteps.createNetwork(trial, name, network, ids.next());
       }
       subject = "";
       // Large versions travel in change sets of their own, so the others' turn comes first.
-      if (!Resources.rotateOthers(scratch, name, definition).isEmpty()) {
+      if (!ResourceSteps.rotateOthers(trial, name, definition).isEmpty()) {
         return;
       }
-      for (var kind : Resources.FILES) {
-        for (var file : Resources.files(definition, kind)) {
+      for (var kind : ResourceSteps.FILES) {
+        for (var file : ResourceSteps.files(definition, kind)) {
           subject = kind + " " + file.getSpec().getName() + ": ";
-          Resources.promote(scratch, name, kind, file);
+          ResourceSteps.promote(trial, name, kind, file);
         }
       }
     }
 
-    private void advance(Deployment deployment) throws Rejection {
+    private void advance(DeploymentTracker deployment) throws Rejection {
       for (var former : deployment.inTheWay()) {
         if (revision.getRemovalsList().contains(former)) {
-          Resources.removeService(scratch, name, former);
+          ResourceSteps.removeService(trial, name, former);
         }
       }
       var blocked = new ArrayList<ServiceStep>();
       for (var step : deployment.due()) {
-        if (scratch.bytes() > STEP_BYTES) {
+        if (trial.bytes() > STEP_BYTES) {
           return;
         }
         subject = step.spec().getName() + ": ";
         if (step.action() == ServiceStep.Action.RECREATE) {
-          Resources.removeService(scratch, name, step.spec().getName());
+          ResourceSteps.removeService(trial, name, step.spec().getName());
         } else if (portHolder(step) != null) {
           blocked.add(step);
         } else {
-          step.apply(scratch, ids.next());
+          step.apply(trial, ids.next());
         }
       }
       var nothingStarts =
@@ -266,7 +266,7 @@ public final class StackPlanner implements Planner {
       if (step.spec().getEndpointSpec().getPortsCount() + step.spec().getRoutesCount() == 0) {
         return null;
       }
-      for (var other : Stacks.members(scratch.state(), Kinds.SERVICE, name).values()) {
+      for (var other : Stacks.members(trial.state(), Kinds.SERVICE, name).values()) {
         if (!other.getSpec().getName().equals(step.spec().getName())
             && (!routesInTheWay(other, step).isEmpty()
                 || Stream.concat(
@@ -316,14 +316,14 @@ public final class StackPlanner implements Planner {
     private void takePorts(Service holder, ServiceStep step) throws Rejection {
       subject = holder.getSpec().getName() + ": ";
       if (isRemoval(holder)) {
-        Resources.removeService(scratch, name, holder.getSpec().getName());
+        ResourceSteps.removeService(trial, name, holder.getSpec().getName());
         return;
       }
       var routes = routesInTheWay(holder, step);
       if (!routes.isEmpty()) {
         // Admission would refuse a service that only a route wakes, although its own step follows.
         var rest = LabelRoutes.without(holder.getSpec(), routes);
-        scratch.update(Kinds.SERVICE, holder.toBuilder().setSpec(rest).build());
+        trial.update(Kinds.SERVICE, holder.toBuilder().setSpec(rest).build());
         return;
       }
       var spec = holder.getSpec().toBuilder();
@@ -333,18 +333,18 @@ public final class StackPlanner implements Planner {
           .addAllPorts(ports.stream().filter(port -> !needs(step, port, holder)).toList());
       if (spec.getEndpointSpec().getPortsCount() < ports.size()) {
         var update = UpdateServiceRequest.newBuilder().setRef(holder.getId()).setSpec(spec);
-        scratch.admit(new Mutation.UpdateService(update.build(), now));
+        trial.admit(new Mutation.UpdateService(update.build(), now));
       }
     }
 
     private void prune() throws Rejection {
       for (var service : revision.getRemovalsList()) {
-        if (scratch.bytes() <= STEP_BYTES) {
-          Resources.removeService(scratch, name, service);
+        if (trial.bytes() <= STEP_BYTES) {
+          ResourceSteps.removeService(trial, name, service);
         }
       }
       if (revision.getPrune() && isIdle()) {
-        Resources.prune(scratch, name, definition);
+        ResourceSteps.prune(trial, name, definition);
       }
     }
   }

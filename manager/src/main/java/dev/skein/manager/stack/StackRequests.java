@@ -60,7 +60,7 @@ public record StackRequests(
     // With one time for all steps, a task that this request has caused is not run again.
     var now = clock.instant();
     while (true) {
-      var step = new StopStart(ReadScope.current(Answer.await(store.read())), request, now);
+      var step = new StopStartSteps(ReadScope.current(Answer.await(store.read())), request, now);
       if (step.changes().isEmpty()) {
         return step.answer().addAllWarnings(warnings).build();
       }
@@ -68,7 +68,7 @@ public record StackRequests(
           state ->
               new Admitted(
                   request.getStack(),
-                  new StopStart(ReadScope.of(principal, state), request, now).changes(),
+                  new StopStartSteps(ReadScope.of(principal, state), request, now).changes(),
                   List.of());
       warnings.addAll(mutations.commit(change).admitted().warnings());
     }

@@ -5,7 +5,6 @@ import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
@@ -13,6 +12,7 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Features;
@@ -78,13 +78,13 @@ final class StackRuns {
     var stack =
         Objects.requireNonNullElse(
             state.byName(Kinds.STACK, project.getName()), Stack.getDefaultInstance());
-    var scratch = new Scratch(state, now);
+    var trial = new TrialState(state, now);
     ServiceSpec spec;
     if (project.hasContent()) {
       if (request.getNoDeps()) {
         project.getContentBuilder().getServicesBuilderList().forEach(each -> each.clearDependsOn());
       }
-      spec = drafted(scratch, stack, project.build(), ids);
+      spec = drafted(trial, stack, project.build(), ids);
     } else if (deployed != null) {
       spec = deployed.getSpec();
     } else {
@@ -101,35 +101,36 @@ final class StackRuns {
         CreateServiceRequest.newBuilder()
             .setSpec(oneOff(state, spec, request, id))
             .setRegistryAuth(logins.getOrDefault(host, RegistryAuth.getDefaultInstance()));
-    var admitted = scratch.check(new Mutation.CreateService(creation.build(), id, now));
+    var admitted = trial.check(new Mutation.CreateService(creation.build(), id, now));
     var run = admitted.changes().getFirst().getCreate().getService().toBuilder();
     run.getOneOffBuilder().setService(name).setExpiresAt(Times.timestamp(now.plus(LEASE)));
     var task =
         new TaskFactory(ids)
             .create(run.build(), Slot.numbered(id, 1), 1, TaskState.TASK_STATE_READY, now);
-    scratch.apply(List.of(ChangeSets.create(run.build()), ChangeSets.create(task.build())));
-    return new Admitted(id, scratch.changes(), admitted.warnings());
+    trial.apply(List.of(ChangeSets.create(run.build()), ChangeSets.create(task.build())));
+    return new Admitted(id, trial.changes(), admitted.warnings());
   }
 
   /// The service as a deployment would define it, with the networks and files that it needs.
   private static ServiceSpec drafted(
-      Scratch scratch, Stack stack, DeployStackRequest project, IdSource ids) throws Rejection {
-    var problems = new Problems();
+      TrialState trial, Stack stack, DeployStackRequest project, IdSource ids) throws Rejection {
+    var problems = new StackErrors();
     var draft =
-        new Draft(scratch.state(), stack, project, _ -> ids.next(), problems, scratch.now());
+        new DefinitionBuilder(
+            trial.state(), stack, project, _ -> ids.next(), problems, trial.now());
     problems.throwAny();
-    scratch.apply(draft.versions());
+    trial.apply(draft.versions());
     for (var network : draft.definition().getNetworksList()) {
-      Resources.createNetwork(scratch, project.getName(), network, ids.next());
+      ResourceSteps.createNetwork(trial, project.getName(), network, ids.next());
     }
     var spec =
         draft.definition().getServicesList().stream()
             .map(StackService::getSpec)
             .filter(each -> project.getOnlyList().contains(each.getName()))
-            .map(each -> Definitions.withExternalFiles(scratch.state(), each))
+            .map(each -> DefinitionMapper.withExternalFiles(trial.state(), each))
             .findFirst()
             .orElseThrow();
-    ServiceStep.requireExternals(scratch.state(), spec);
+    ServiceStep.requireExternals(trial.state(), spec);
     return spec;
   }
 

@@ -1,8 +1,8 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackHistory;
@@ -65,7 +65,7 @@ public final class StackViews {
     }
     switch (revision.getState()) {
       case DEPLOYMENT_STATE_DEPLOYING ->
-          status.addAllServices(new Deployment(state, stack, now).statuses());
+          status.addAllServices(new DeploymentTracker(state, stack, now).statuses());
       case DEPLOYMENT_STATE_FAILED -> status.setMessage(revision.getMessage());
       case DEPLOYMENT_STATE_SUPERSEDED ->
           status.setMessage("revision %d has taken over".formatted(revision.getNumber() + 1));

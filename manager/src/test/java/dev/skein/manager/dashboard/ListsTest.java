@@ -10,8 +10,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.MountType;

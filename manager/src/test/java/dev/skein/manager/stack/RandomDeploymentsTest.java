@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.RouteText;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DependencyCondition;

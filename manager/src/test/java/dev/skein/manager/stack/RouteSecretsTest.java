@@ -68,7 +68,7 @@ class RouteSecretsTest extends StackWorld {
   private List<String> warnings(String route) throws Rejection {
     var spec = Specs.named("trial").toBuilder().addRoutes(RouteText.parse(route));
     var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
-    return new Scratch(world.state(), world.now())
+    return new TrialState(world.state(), world.now())
         .admit(new Mutation.CreateService(request, ids.next(), world.now()));
   }
 

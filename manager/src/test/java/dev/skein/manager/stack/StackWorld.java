@@ -10,10 +10,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Specs;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.model.TaskStates;
@@ -178,7 +178,7 @@ abstract class StackWorld {
   }
 
   void admit(Mutation mutation) throws Rejection {
-    new Scratch(world.state(), world.now()).check(mutation).changes().forEach(world::change);
+    new TrialState(world.state(), world.now()).check(mutation).changes().forEach(world::change);
   }
 
   void createByHand(ServiceSpec.Builder spec) throws Rejection {

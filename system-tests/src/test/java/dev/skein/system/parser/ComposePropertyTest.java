@@ -9,7 +9,7 @@ import static dev.skein.system.parser.Texts.word;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.compose.read.ProjectPrinter;
@@ -88,7 +88,7 @@ class ComposePropertyTest extends ParserProperties {
     Files.write(directory.resolve(".env"), variables.getBytes(UTF_8));
     return Bounded.parse(
             () -> {
-              var problems = new Problems();
+              var problems = new Diagnostics();
               var project = ComposeFiles.load(ComposeOptions.in(directory, Map.of()), problems);
               assertThat(project != null || !problems.errors().isEmpty()).isTrue();
               return Optional.ofNullable(project)

@@ -1,10 +1,10 @@
 package dev.skein.system.sim;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.mutation.Mutation.RemoveService;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.StackAdmission;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Dependency;

@@ -3,9 +3,9 @@ package dev.skein.system.sim;
 import static java.util.Objects.requireNonNull;
 
 import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.LabelRoutes;

@@ -122,7 +122,7 @@ abstract class SecondDayStory extends ContainerLabStory {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = {"StopStartTest", "StackRunsTest"})
+  @ReleaseOnly(cheaper = {"StopStartStepsTest", "StackRunsTest"})
   void singleServicesRestartAndAnInterruptedRunIsRemoved() throws Exception {
     assertThat(skein("stack restart -c ? web", file))
         .containsSubsequence("day_web: stopped", "day_web: started");

@@ -2,8 +2,8 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.compose.convert.Conversion;
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -60,10 +60,10 @@ final class BindCheck {
   }
 
   /// Converts a project so that its relative binds find the volumes that the cluster has.
-  Conversion convert(Project project, Problems problems) throws IOException {
-    return problems.errors().isEmpty() && Conversion.hasRelativeBinds(project)
-        ? Conversion.of(project, problems, ask(query()))
-        : Conversion.of(project, problems);
+  ConvertedStack convert(Project project, Diagnostics problems) throws IOException {
+    return problems.errors().isEmpty() && ConvertedStack.hasRelativeBinds(project)
+        ? ConvertedStack.of(project, problems, ask(query()))
+        : ConvertedStack.of(project, problems);
   }
 
   /// Finds out what these shipments would change.
@@ -173,7 +173,7 @@ final class BindCheck {
     var paths =
         volume.getChangesList().stream()
             .filter(change -> change.getAction() == action)
-            .map(change -> UserText.oneLine(Changes.path(volume, change)))
+            .map(change -> UserText.oneLine(ChangePrinter.path(volume, change)))
             .toList();
     return paths.isEmpty()
         ? ""
@@ -213,7 +213,7 @@ final class BindCheck {
       var _ = ask(query);
     }
     for (var volume : changed()) {
-      if (volume.getChangesList().stream().anyMatch(Changes::setsAside)) {
+      if (volume.getChangesList().stream().anyMatch(ChangePrinter::setsAside)) {
         context.announce(
             ("Files that volume %s loses or has replaced are kept on node %s for 7 days: \"skein"
                     + " volume ls --cluster\" lists the old copy.")
@@ -228,7 +228,7 @@ final class BindCheck {
 
   private BindReport ask(BindQuery.Builder query) throws IOException {
     try {
-      var target = Stacks.query(stack, "binds").toString();
+      var target = StackLookup.query(stack, "binds").toString();
       return client.post(target, query.build(), BindReport.getDefaultInstance());
     } catch (ApiException e) {
       if (e.status() == 501 || e.isUnknownRoute()) {

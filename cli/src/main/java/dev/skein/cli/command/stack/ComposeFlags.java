@@ -1,6 +1,6 @@
 package dev.skein.cli.command.stack;
 
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
@@ -56,7 +56,7 @@ final class ComposeFlags {
   /// Prints the warnings, and then the errors.
   ///
   /// @throws FailureException if there are errors
-  static void report(CommandContext context, Problems problems) throws FailureException {
+  static void report(CommandContext context, Diagnostics problems) throws FailureException {
     var errors = problems.errors();
     shown(problems.warnings()).forEach(context::warn);
     shown(errors).forEach(context::printError);

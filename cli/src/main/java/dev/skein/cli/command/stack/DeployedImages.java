@@ -1,12 +1,12 @@
 package dev.skein.cli.command.stack;
 
-import static dev.skein.cli.command.stack.KeptImages.image;
+import static dev.skein.cli.command.stack.PinnedDigests.image;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LoginStore;
-import dev.skein.cli.compose.convert.Conversion;
+import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Flag;
@@ -82,20 +82,20 @@ final class DeployedImages {
   private final Map<String, StoredImage> keptPins = new HashMap<>();
 
   private final Map<String, Duration> periods;
-  private KeptImages kept;
+  private PinnedDigests kept;
 
   DeployedImages(
       CommandContext context,
       Arguments arguments,
       EngineClient client,
-      Conversion conversion,
+      ConvertedStack conversion,
       DeployStackRequest request) {
     this.context = context;
     this.arguments = arguments;
     this.client = client;
     this.request = request;
     this.periods = conversion.pullPeriods();
-    this.kept = new KeptImages(List.of(), periods, context.now());
+    this.kept = new PinnedDigests(List.of(), periods, context.now());
     this.publisher = new ImagePublisher(context, client, arguments.is("quiet"));
     var used = new HashSet<String>();
     for (var spec : deployed()) {
@@ -151,14 +151,15 @@ final class DeployedImages {
   /// looked up, which needs no registry.
   private void keep(Set<String> names, String when) throws IOException {
     var running =
-        Stacks.services(client, request.getName()).stream().map(Service::getSpec).toList();
-    kept = new KeptImages(running, periods, context.now());
+        StackLookup.services(client, request.getName()).stream().map(Service::getSpec).toList();
+    kept = new PinnedDigests(running, periods, context.now());
     if (when.equals("always") || running.isEmpty()) {
       return;
     }
-    var rule = when.equals("policy") ? kept : new KeptImages(running, Map.of(), context.now());
+    var rule = when.equals("policy") ? kept : new PinnedDigests(running, Map.of(), context.now());
     var stored =
-        Stacks.call(() -> client.get("/skein/v1/images", StoredImageList.getDefaultInstance()));
+        StackLookup.call(
+            () -> client.get("/skein/v1/images", StoredImageList.getDefaultInstance()));
     var pushed =
         stored.getImagesList().stream()
             .flatMap(each -> each.getTagsList().stream())
@@ -271,7 +272,7 @@ final class DeployedImages {
             .filter(spec -> image(spec).equals(build.tags().getFirst()))
             .map(ServiceSpec::getName)
             .toList();
-    return Stacks.services(client, request.getName()).stream()
+    return StackLookup.services(client, request.getName()).stream()
         .map(Service::getSpec)
         .filter(spec -> users.contains(spec.getName()))
         .map(spec -> spec.getTaskTemplate().getPlacement().getPlatformsList())

@@ -72,7 +72,7 @@ final class DeploymentProgress {
     context.err().flush();
     var progress = new DeploymentProgress(context, stack, arguments.is("quiet"));
     try {
-      begun.getChangesList().forEach(change -> progress.say(Changes.headline(change)));
+      begun.getChangesList().forEach(change -> progress.say(ChangePrinter.headline(change)));
       if (arguments.is("detach")) {
         progress.say(
             begun.getChangesCount() == 0
@@ -129,7 +129,7 @@ final class DeploymentProgress {
   /// @param unchanged whether to show nothing of a deployment that is over already
   private @Nullable StackStatus await(long revision, boolean unchanged) throws IOException {
     var lines = new LiveLines(context);
-    var target = Stacks.query(stack, "status").with("revision", revision).toString();
+    var target = StackLookup.query(stack, "status").with("revision", revision).toString();
     var silent = unchanged;
     var said = new HashMap<String, Said>();
     var poller =

@@ -1,11 +1,11 @@
 package dev.skein.cli.command.stack;
 
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ProjectPrinter;
-import dev.skein.cli.compose.read.Selection;
+import dev.skein.cli.compose.read.ServiceSelection;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -46,11 +46,14 @@ final class StackConfig {
     var options =
         ComposeFlags.options(
             context, arguments, arguments.text("name", ""), arguments.positional());
-    var problems = new Problems();
+    var problems = new Diagnostics();
     var loaded = ComposeFiles.load(options, problems);
     ComposeFlags.report(context, problems);
     if (!arguments.is("quiet")) {
-      print(context, arguments, Selection.of(Objects.requireNonNull(loaded), options.services()));
+      print(
+          context,
+          arguments,
+          ServiceSelection.of(Objects.requireNonNull(loaded), options.services()));
     }
     return ExitCode.SUCCESS;
   }

@@ -57,16 +57,20 @@ final class StackControl {
       CommandContext context, Arguments arguments, EngineClient client, String... operations)
       throws IOException {
     var target = StackTarget.of(context, arguments);
-    var known = Stacks.requireServices(client, target.stack()).keySet();
+    var known = StackLookup.requireServices(client, target.stack()).keySet();
     var request = StopStartRequest.newBuilder().setRerun(!target.words().isEmpty());
     for (var word : target.words()) {
-      request.addServices(Stacks.service(target.stack(), word, known));
+      request.addServices(StackLookup.service(target.stack(), word, known));
     }
     StopStartCommands.warnOfStop(context, List.of(operations));
     for (var operation : operations) {
       var code =
           StopStartCommands.follow(
-              context, arguments, client, Stacks.query(target.stack(), operation), request.build());
+              context,
+              arguments,
+              client,
+              StackLookup.query(target.stack(), operation),
+              request.build());
       if (code != ExitCode.SUCCESS) {
         return code;
       }
@@ -90,8 +94,8 @@ final class StackControl {
         .calls(
             (context, arguments, client) -> {
               var target = StackTarget.of(context, arguments);
-              var known = Stacks.requireServices(client, target.stack()).keySet();
-              var service = Stacks.service(target.stack(), target.service(), known);
+              var known = StackLookup.requireServices(client, target.stack()).keySet();
+              var service = StackLookup.service(target.stack(), target.service(), known);
               var slot = arguments.has("index") ? "." + arguments.get("index", Long.class) : "";
               return ExecCommand.run(
                   context,

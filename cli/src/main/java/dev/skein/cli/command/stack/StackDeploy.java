@@ -6,8 +6,8 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnknownOutcomeException;
-import dev.skein.cli.compose.convert.Conversion;
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.format.Human;
@@ -91,7 +91,7 @@ final class StackDeploy {
     var chosen = new ArrayList<>(arguments.texts("service"));
     words.stream().skip(1).forEach(chosen::add);
 
-    var problems = new Problems();
+    var problems = new Diagnostics();
     var project =
         ComposeFiles.load(ComposeFlags.options(context, arguments, given, chosen), problems);
     var binds = new BindCheck(context, arguments, client, project == null ? "" : project.name());
@@ -99,7 +99,7 @@ final class StackDeploy {
     ComposeFlags.report(context, problems);
     var stack = requireNonNull(project).name();
     var request =
-        NetworkSupport.fitted(
+        NetworkFallback.fitted(
             request(arguments, project, requireNonNull(conversion), chosen), client, context::warn);
     if (words.size() == 1 && !arguments.has("compose-file") && !arguments.has("file")) {
       refuseServiceAsStack(client, project, request);
@@ -111,7 +111,7 @@ final class StackDeploy {
     binds.judge(dryRun);
     images.resolve();
     if (dryRun) {
-      return Changes.preview(
+      return ChangePrinter.preview(
           context,
           arguments,
           stack,
@@ -154,7 +154,7 @@ final class StackDeploy {
   private static void printUrls(CommandContext context, String stack) {
     try (var client = context.client()) {
       var routes = client.get("/skein/v1/routes", RouteList.getDefaultInstance());
-      for (var service : Stacks.services(client, stack)) {
+      for (var service : StackLookup.services(client, stack)) {
         for (var route : routes.getRoutesList()) {
           if (route.getServiceId().equals(service.getId())) {
             context.announce(route.getServiceName() + " is at " + route.getUrl());
@@ -175,7 +175,7 @@ final class StackDeploy {
   }
 
   private static DeployStackRequest request(
-      Arguments arguments, Project project, Conversion conversion, List<String> chosen) {
+      Arguments arguments, Project project, ConvertedStack conversion, List<String> chosen) {
     var stack = project.name();
     var request =
         DeployStackRequest.newBuilder()
@@ -183,7 +183,7 @@ final class StackDeploy {
             .setContent(conversion.content())
             .setPrune(arguments.is("prune"))
             .setRollbackOnFailure(arguments.is("rollback-on-failure"));
-    project.inactive().forEach(key -> request.addInactive(Conversion.serviceName(stack, key)));
+    project.inactive().forEach(key -> request.addInactive(ConvertedStack.serviceName(stack, key)));
     if (arguments.number("timeout", 1) <= 0) {
       throw new UsageException("--timeout must be longer than 0");
     }
@@ -192,7 +192,7 @@ final class StackDeploy {
       throw new UsageException("--prune does not go with single services");
     }
     for (var service : chosen) {
-      request.addAllOnly(conversion.withHooks(Conversion.serviceName(stack, service)));
+      request.addAllOnly(conversion.withHooks(ConvertedStack.serviceName(stack, service)));
     }
     return request.build();
   }
@@ -223,7 +223,7 @@ final class StackDeploy {
     if (names.size() > 1
         && names.contains(word + "_" + word)
         && !project.directory().endsWith(word)
-        && Stacks.services(client, word).isEmpty()) {
+        && StackLookup.services(client, word).isEmpty()) {
       throw new UsageException(
           ("%1$s is a service of this project, but the first argument names the stack. For that"
                   + " service, use --service %1$s; for a new stack of that name, name the file with"
@@ -234,10 +234,10 @@ final class StackDeploy {
 
   private static DeployStackResponse send(EngineClient client, DeployStackRequest.Builder request)
       throws IOException {
-    var target = Stacks.query(request.getName(), "deploy").toString();
+    var target = StackLookup.query(request.getName(), "deploy").toString();
     for (var attempt = 1; ; attempt++) {
       try {
-        return Stacks.call(
+        return StackLookup.call(
             () -> client.post(target, request.build(), DeployStackResponse.getDefaultInstance()));
       } catch (UnknownOutcomeException e) {
         if (attempt == ATTEMPTS) {

@@ -4,7 +4,7 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.compose.export.Export;
+import dev.skein.cli.compose.export.StackExporter;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -32,7 +32,7 @@ final class StackExport {
                 "from",
                 "host",
                 "Read it from this manager of Docker Swarm or Skein: a socket, ssh:// or tcp://"))
-        .naming(Stacks.NAMING)
+        .naming(StackLookup.NAMING)
         .examples(
             "skein stack export shop > compose.yaml",
             "skein stack export --from /var/run/docker.sock shop",
@@ -43,11 +43,11 @@ final class StackExport {
   private static int run(CommandContext context, Arguments arguments) throws IOException {
     var stack = arguments.name(0);
     try (var client = client(context, arguments.text("from", ""))) {
-      var services = client.list(Query.of("/services").filter("label", Stacks.label(stack)));
+      var services = client.list(Query.of("/services").filter("label", StackLookup.label(stack)));
       if (services.isEmpty()) {
         throw new FailureException("nothing found in stack: " + stack);
       }
-      var export = new Export(stack, client, services.asList());
+      var export = new StackExporter(stack, client, services.asList());
       context.out().print(export.yaml(order(client, stack)));
       export.warnings().forEach(context::warn);
     }
@@ -70,7 +70,7 @@ final class StackExport {
     var status =
         ApiException.unless(
             Set.of(400, 404, 501),
-            () -> client.get(Stacks.query(stack, "status"), StackStatus.getDefaultInstance()));
+            () -> client.get(StackLookup.query(stack, "status"), StackStatus.getDefaultInstance()));
     return status.map(StackStatus::getOrderList).orElse(List.of());
   }
 }

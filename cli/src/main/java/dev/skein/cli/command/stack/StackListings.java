@@ -30,7 +30,7 @@ final class StackListings {
 
   private static int listStacks(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var list = Stacks.call(() -> client.get(Stacks.PATH, StackList.getDefaultInstance()));
+    var list = StackLookup.call(() -> client.get(StackLookup.PATH, StackList.getDefaultInstance()));
     var listing =
         new Listing<StackSummary>("Name")
             .column("Name", StackSummary::getName)
@@ -49,15 +49,17 @@ final class StackListings {
   static Leaf services() {
     return Leaf.of("[OPTIONS] [STACK]", "List the services of a stack.")
         .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
-        .naming(Stacks.NAMING)
+        .naming(StackLookup.NAMING)
         .examples("skein stack services shop")
         .readOnly()
         .calls(
             (context, arguments, client) -> {
-              var stack = Stacks.name(context, arguments);
-              var _ = Stacks.requireServices(client, stack);
+              var stack = StackLookup.name(context, arguments);
+              var _ = StackLookup.requireServices(client, stack);
               var filters = Filters.of(arguments);
-              filters.computeIfAbsent("label", _ -> new ArrayList<>()).add(Stacks.label(stack));
+              filters
+                  .computeIfAbsent("label", _ -> new ArrayList<>())
+                  .add(StackLookup.label(stack));
               return ServiceListing.print(context, arguments, client, filters);
             });
   }
@@ -65,15 +67,15 @@ final class StackListings {
   static Leaf tasks() {
     return Leaf.of("[OPTIONS] [STACK]", "List the tasks of a stack.")
         .flags(TaskListing.FLAGS)
-        .naming(Stacks.NAMING)
+        .naming(StackLookup.NAMING)
         .examples("skein stack ps --filter desired-state=running shop")
         .readOnly()
         .calls(
             (context, arguments, client) -> {
-              var stack = Stacks.name(context, arguments);
-              var _ = Stacks.requireServices(client, stack);
+              var stack = StackLookup.name(context, arguments);
+              var _ = StackLookup.requireServices(client, stack);
               var listing = new TaskListing(context, client, arguments);
-              listing.require("label", Stacks.label(stack));
+              listing.require("label", StackLookup.label(stack));
               listing.print();
               return ExitCode.SUCCESS;
             });

@@ -20,26 +20,26 @@ final class StackLogs {
     return Leaf.of("[OPTIONS] [STACK] [SERVICE...]", "Show what the tasks of a stack have printed.")
         .flags(Flag.list("service", 's', "name", "Only this service; can be repeated"))
         .flags(ServiceLogs.FLAGS)
-        .naming(Stacks.NAMING)
+        .naming(StackLookup.NAMING)
         .examples("skein stack logs --follow --tail 10", "skein stack logs shop web db")
         .calls(StackLogs::run);
   }
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var stack = Stacks.name(context, arguments);
-    if (arguments.positional().size() == 1 && Stacks.services(client, stack).isEmpty()) {
+    var stack = StackLookup.name(context, arguments);
+    if (arguments.positional().size() == 1 && StackLookup.services(client, stack).isEmpty()) {
       // Compose's users write `logs web`.
       throw new FailureException(
           "nothing found in stack: %1$s. For a service of that name, use --service %1$s"
               .formatted(stack));
     }
-    var ids = Stacks.requireServices(client, stack);
+    var ids = StackLookup.requireServices(client, stack);
     var chosen = new ArrayList<>(arguments.texts("service"));
     arguments.positional().stream().skip(1).forEach(chosen::add);
     var names = new TreeSet<>(chosen.isEmpty() ? ids.keySet() : Set.of());
     for (var given : chosen) {
-      names.add(Stacks.service(stack, given, ids.keySet()));
+      names.add(StackLookup.service(stack, given, ids.keySet()));
     }
     return ServiceLogs.print(
         context, arguments, names.stream().map(name -> "/services/" + ids.get(name)).toList());

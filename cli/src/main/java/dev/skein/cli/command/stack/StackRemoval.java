@@ -29,7 +29,7 @@ final class StackRemoval {
             "Remove stacks with their services, networks, secrets, configs and revisions, and wait"
                 + " until their tasks have stopped. Volumes stay.")
         .flags(Flag.bool("detach", 'd', "Do not wait for the tasks to stop"))
-        .naming(Stacks.NAMING)
+        .naming(StackLookup.NAMING)
         .examples("skein stack rm shop")
         .calls(StackRemoval::run);
   }
@@ -43,7 +43,8 @@ final class StackRemoval {
             arguments.positional(),
             stack -> {
               context.warnOf(
-                  Stacks.call(() -> client.delete(Query.of(Stacks.PATH, stack).toString())));
+                  StackLookup.call(
+                      () -> client.delete(Query.of(StackLookup.PATH, stack).toString())));
               context.announce(UserText.oneLine(stack));
               removed.add(stack);
             });
@@ -60,7 +61,7 @@ final class StackRemoval {
   private static boolean hasLiveTasks(EngineClient client, String stack) throws IOException {
     var states = new HashSet<TaskState>();
     client.each(
-        Query.of("/tasks").filter("label", Stacks.label(stack)),
+        Query.of("/tasks").filter("label", StackLookup.label(stack)),
         Task.getDefaultInstance(),
         task -> states.add(task.getStatus().getState()));
     return !states.stream().allMatch(TaskStates::isTerminal);

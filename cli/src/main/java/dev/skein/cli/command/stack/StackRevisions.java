@@ -23,15 +23,15 @@ final class StackRevisions {
   static Leaf history() {
     return Leaf.of("[OPTIONS] [STACK]", "List the revisions of a stack, the oldest first.")
         .flags(Filters.FORMAT, Flag.bool("quiet", 'q', "Print only numbers"))
-        .naming(Stacks.NAMING)
+        .naming(StackLookup.NAMING)
         .examples("skein stack history shop")
         .calls(StackRevisions::list);
   }
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var target = Stacks.query(Stacks.name(context, arguments), "history").toString();
-    var history = Stacks.call(() -> client.get(target, StackHistory.getDefaultInstance()));
+    var target = StackLookup.query(StackLookup.name(context, arguments), "history").toString();
+    var history = StackLookup.call(() -> client.get(target, StackHistory.getDefaultInstance()));
     var listing =
         new Listing<RevisionSummary>("Revision")
             .column("Revision", RevisionSummary::getRevision)
@@ -59,14 +59,14 @@ final class StackRevisions {
                 .byDefault("the last good one"))
         .flags(BindCheck.FLAG)
         .flags(DeploymentProgress.FLAGS)
-        .naming(Stacks.NAMING)
+        .naming(StackLookup.NAMING)
         .examples("skein stack rollback shop", "skein stack rollback --dry-run --to 3 shop")
         .calls(StackRevisions::rollBack);
   }
 
   private static int rollBack(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var stack = Stacks.name(context, arguments);
+    var stack = StackLookup.name(context, arguments);
     var request =
         RollbackStackRequest.newBuilder()
             .setName(stack)
@@ -79,11 +79,12 @@ final class StackRevisions {
     if (!request.getDryRun()) {
       binds.announceRollback(request.getRevision());
     }
-    var target = Stacks.query(stack, "rollback").toString();
+    var target = StackLookup.query(stack, "rollback").toString();
     var answer =
-        Stacks.call(() -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
+        StackLookup.call(
+            () -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
     return request.getDryRun()
-        ? Changes.preview(context, arguments, stack, answer, binds.changed())
+        ? ChangePrinter.preview(context, arguments, stack, answer, binds.changed())
         : DeploymentProgress.follow(context, arguments, stack, answer);
   }
 }

@@ -4,8 +4,8 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.task.ExecCommand;
-import dev.skein.cli.compose.convert.Conversion;
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ShortForms;
 import dev.skein.cli.framework.Arguments;
@@ -108,7 +108,7 @@ final class StackRun {
     var target = StackTarget.of(context, arguments);
     var request =
         CreateRunRequest.newBuilder()
-            .setService(Conversion.serviceName(target.stack(), target.service()))
+            .setService(ConvertedStack.serviceName(target.stack(), target.service()))
             .setNoDeps(arguments.is("no-deps"))
             .setReplacesEntrypoint(arguments.has("entrypoint"));
     var tty = hasTerminal(context, arguments);
@@ -126,7 +126,7 @@ final class StackRun {
         || arguments.has("file")) {
       request.setProject(project(context, arguments, client, target));
     }
-    var path = Stacks.query(target.stack(), "run").toString();
+    var path = StackLookup.query(target.stack(), "run").toString();
     context.interrupts().arm();
     var run = client.post(path, request.build(), RunStatus.getDefaultInstance());
     run.getWarningsList().forEach(context::warn);
@@ -141,7 +141,7 @@ final class StackRun {
   private static DeployStackRequest.Builder project(
       CommandContext context, Arguments arguments, EngineClient client, StackTarget target)
       throws IOException {
-    var problems = new Problems();
+    var problems = new Diagnostics();
     var options =
         ComposeFlags.options(context, arguments, target.stack(), List.of(target.service()));
     var project = ComposeFiles.load(options, problems);
@@ -150,7 +150,7 @@ final class StackRun {
     if (conversion == null || !problems.errors().isEmpty()) {
       ComposeFlags.report(context, problems);
     }
-    var name = Conversion.serviceName(target.stack(), target.service());
+    var name = ConvertedStack.serviceName(target.stack(), target.service());
     var hooks = Objects.requireNonNull(conversion).withHooks(name);
     var request =
         DeployStackRequest.newBuilder()

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.stack;
 
-import dev.skein.cli.compose.convert.Conversion;
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.read.ComposeFiles;
@@ -26,7 +26,7 @@ public record StackTarget(String stack, List<String> words, String project) {
 
   static StackTarget of(CommandContext context, Arguments arguments) throws IOException {
     var words = arguments.positional();
-    var problems = new Problems();
+    var problems = new Diagnostics();
     var project = load(context, arguments, problems);
     var name = project == null ? "" : project.name();
     if (arguments.has("stack")) {
@@ -60,11 +60,11 @@ public record StackTarget(String stack, List<String> words, String project) {
   /// The cluster's names of the services of the project in the working directory, by the file's
   /// names. Empty if there is no project.
   public static Map<String, String> servicesHere(CommandContext context) {
-    var project = load(context, new Arguments(), new Problems());
+    var project = load(context, new Arguments(), new Diagnostics());
     var names = new TreeMap<String, String>();
     if (project != null && !project.name().isEmpty()) {
       services(project)
-          .forEach(each -> names.put(each, Conversion.serviceName(project.name(), each)));
+          .forEach(each -> names.put(each, ConvertedStack.serviceName(project.name(), each)));
     }
     return names;
   }
@@ -79,7 +79,7 @@ public record StackTarget(String stack, List<String> words, String project) {
 
   /// Reads the services of all profiles. Errors matter only if they hide the project's name.
   private static @Nullable Project load(
-      CommandContext context, Arguments arguments, Problems problems) {
+      CommandContext context, Arguments arguments, Diagnostics problems) {
     context.requireOwnProcess();
     return ComposeFiles.load(
         ComposeFlags.options(context, arguments, "", List.of()).withAllProfiles(), problems);

@@ -22,7 +22,7 @@ final class BindLayout {
   /// This ends the name of a single file's volume, so a client that lacks the file knows its kind.
   private static final String FILE_VOLUME = ".file";
 
-  private final Namespace namespace;
+  private final StackNamespace namespace;
   private final NavigableSet<Path> binds;
   private final Set<String> existing = new HashSet<>();
 
@@ -32,7 +32,7 @@ final class BindLayout {
   private final Set<Path> oversized = new TreeSet<>();
 
   /// @param written those of the binds that a service may write to
-  BindLayout(Namespace namespace, Set<Path> binds, Set<Path> written, BindReport cluster) {
+  BindLayout(StackNamespace namespace, Set<Path> binds, Set<Path> written, BindReport cluster) {
     this.namespace = namespace;
     this.binds = new TreeSet<>(binds);
     addExisting(cluster);

@@ -40,7 +40,7 @@ final class RelativeBinds {
   private static final int NAME_CHARACTERS = 40;
   private static final int NAMED_MAX = 5;
 
-  private final Namespace namespace;
+  private final StackNamespace namespace;
   private final Setting root;
   private final String outdated;
   private final @Nullable BindLayout layout;
@@ -49,7 +49,7 @@ final class RelativeBinds {
   private final Set<String> mounted = new TreeSet<>();
   private final Set<String> kept = new TreeSet<>();
 
-  RelativeBinds(Namespace namespace, Setting root, BindReport cluster) {
+  RelativeBinds(StackNamespace namespace, Setting root, BindReport cluster) {
     this.namespace = namespace;
     this.root = root;
     var all = new HashSet<Path>();
@@ -149,7 +149,7 @@ final class RelativeBinds {
   }
 
   private BindImage ship(Path source, BindImage.@Nullable Seeding seeding) {
-    var tag = Namespace.slug(namespace.stack(), "stack") + "-files:" + name(relative(source));
+    var tag = StackNamespace.slug(namespace.stack(), "stack") + "-files:" + name(relative(source));
     return shipments.computeIfAbsent(
         source, _ -> new BindImage(tag, source, layout != null, seeding));
   }
@@ -205,7 +205,7 @@ final class RelativeBinds {
   /// The same wherever the project lies. The digest tells `a/b` from `a-b`, and from a named
   /// volume.
   static String name(String relative) {
-    var slug = Namespace.slug(relative, "project");
+    var slug = StackNamespace.slug(relative, "project");
     var digest = UUID.nameUUIDFromBytes(relative.getBytes(UTF_8)).toString().substring(0, 8);
     return slug.substring(0, Math.min(slug.length(), NAME_CHARACTERS)) + "-" + digest;
   }

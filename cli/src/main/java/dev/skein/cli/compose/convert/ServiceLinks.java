@@ -52,7 +52,7 @@ final class ServiceLinks {
         .map(
             given ->
                 Dependency.newBuilder()
-                    .setService(Conversion.serviceName(stack, given.name()))
+                    .setService(ConvertedStack.serviceName(stack, given.name()))
                     .setCondition(condition(given))
                     .setOptional(given.get("required").isFalse())
                     .setRestart(given.get("restart").isTrue())
@@ -114,7 +114,7 @@ final class ServiceLinks {
     if (owner.isEmpty() && isShared(mode)) {
       mode.error("only the services of this project can be joined: write service:NAME");
     }
-    return owner.isEmpty() ? "" : Conversion.serviceName(stack, owner);
+    return owner.isEmpty() ? "" : ConvertedStack.serviceName(stack, owner);
   }
 
   /// Gives services their container names, and the names under which others link to them. A host

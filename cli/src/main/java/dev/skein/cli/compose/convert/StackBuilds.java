@@ -25,14 +25,14 @@ final class StackBuilds {
   /// Begins an additional context that is the image of another service.
   private static final String SERVICE = "service:";
 
-  private final Namespace namespace;
+  private final StackNamespace namespace;
   private final Setting root;
   private final List<BuildSpec> builds = new ArrayList<>();
 
   /// The builds by each of their tags.
   private final Map<ImageName, BuildSpec> byTag = new HashMap<>();
 
-  StackBuilds(Namespace namespace, Setting root) {
+  StackBuilds(StackNamespace namespace, Setting root) {
     this.namespace = namespace;
     this.root = root;
     for (var service : root.get("services").entries()) {
@@ -82,7 +82,7 @@ final class StackBuilds {
   /// A service's image as it is written, or Compose's name for what it builds.
   String written(Setting service) {
     var usual = LetterCase.lower(namespace.project().name() + "-" + service.name());
-    var name = ImageName.isValid(usual) ? usual : Namespace.slug(usual, "image");
+    var name = ImageName.isValid(usual) ? usual : StackNamespace.slug(usual, "image");
     return service.get("image").textOr(service.get("build").isSet() ? name + ":latest" : "");
   }
 

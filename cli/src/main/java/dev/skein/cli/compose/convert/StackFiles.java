@@ -21,7 +21,7 @@ import java.util.TreeMap;
 /// Maps the secrets or the configs of a project. Only those that services use go to the cluster, so
 /// the secrets of builds stay on the client.
 final class StackFiles {
-  private final Namespace namespace;
+  private final StackNamespace namespace;
   private final Setting declared;
   private final int bytesLimit;
   private final Map<String, ConfigSpec> used = new TreeMap<>();
@@ -34,7 +34,7 @@ final class StackFiles {
 
   /// @param declared the top-level `secrets` or `configs`
   /// @param bytesLimit the least size that managers refuse
-  StackFiles(Namespace namespace, Setting declared, int bytesLimit) {
+  StackFiles(StackNamespace namespace, Setting declared, int bytesLimit) {
     this.namespace = namespace;
     this.declared = declared;
     this.bytesLimit = bytesLimit;
@@ -70,7 +70,7 @@ final class StackFiles {
   String use(String key) {
     var object = declared.get(key);
     var name = namespace.name(object);
-    if (!Namespace.isExternal(object) && read.add(key)) {
+    if (!StackNamespace.isExternal(object) && read.add(key)) {
       var spec = spec(object, name);
       if (!used.computeIfAbsent(name, _ -> spec).equals(spec)) {
         object.error("another one is named " + name + " too, and differs: rename one");
@@ -127,7 +127,7 @@ final class StackFiles {
   }
 
   /// @throws IllegalArgumentException if it is not set
-  static String variable(Namespace namespace, String name) {
+  static String variable(StackNamespace namespace, String name) {
     var value = namespace.project().variables().get(name);
     if (value == null) {
       throw new IllegalArgumentException(

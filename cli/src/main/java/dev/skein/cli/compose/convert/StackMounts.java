@@ -26,11 +26,11 @@ import java.util.stream.Collectors;
 final class StackMounts {
   private static final String SOCKET = "/var/run/docker.sock";
 
-  private final Namespace namespace;
+  private final StackNamespace namespace;
   private final Setting root;
   private final RelativeBinds relative;
 
-  StackMounts(Namespace namespace, Setting root, RelativeBinds relative) {
+  StackMounts(StackNamespace namespace, Setting root, RelativeBinds relative) {
     this.namespace = namespace;
     this.root = root;
     this.relative = relative;
@@ -195,7 +195,7 @@ final class StackMounts {
     var options = mount.getVolumeOptions().toBuilder();
 
     var declared = root.get("volumes").get(mount.getSource());
-    if (!Namespace.isExternal(declared)) {
+    if (!StackNamespace.isExternal(declared)) {
       options.putAllLabels(namespace.labels(declared.get("labels").pairs()));
       if (declared.get("driver").isSet() || declared.get("driver_opts").isSet()) {
         options

@@ -34,12 +34,12 @@ final class StackNetworks {
           .thenComparing(port -> port.getProtocol().name())
           .thenComparing(port -> port.getPublishMode().name());
 
-  private final Namespace namespace;
+  private final StackNamespace namespace;
   private final Setting declared;
   private final Map<String, NetworkSpec> used = new TreeMap<>();
   private final Map<String, String> portOwners = new HashMap<>();
 
-  StackNetworks(Namespace namespace, Setting declared) {
+  StackNetworks(StackNamespace namespace, Setting declared) {
     this.namespace = namespace;
     this.declared = declared;
   }
@@ -60,7 +60,7 @@ final class StackNetworks {
     for (var own : joined) {
       var network = declared.get(own.name());
       var name = namespace.name(network);
-      if (!Namespace.isExternal(network) && !Networks.isLocal(name)) {
+      if (!StackNamespace.isExternal(network) && !Networks.isLocal(name)) {
         var wanted = spec(network, name);
         if (!used.computeIfAbsent(name, _ -> wanted).equals(wanted)) {
           network.error("another one is named " + name + " too, and differs: rename one");

@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.export;
 
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Fields;
+import dev.skein.cli.compose.model.UnreadFields;
+import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.option.ContainerTypes;
 
 /// Writes the parts of a container's spec that have no Compose key in [ServiceOptions].
@@ -10,7 +10,7 @@ final class ContainerFields {
   private ContainerFields() {}
 
   /// A step of `pre_start`: how its job differs from the service.
-  static Block step(Fields job, Fields service) {
+  static YamlMapping step(UnreadFields job, UnreadFields service) {
     var container = job.at("TaskTemplate").at("ContainerSpec");
     var usual = service.copy().at("TaskTemplate").at("ContainerSpec");
     var variables = container.texts("Env");
@@ -18,7 +18,7 @@ final class ContainerFields {
     if (container.peek("Image").equals(usual.text("Image"))) {
       container.without("User", usual.text("User")).take("Image");
     }
-    return new Block()
+    return new YamlMapping()
         .put("image", container.take("Image"))
         .put("command", container.take("Args"))
         .put("environment", ContainerTypes.environment(variables))
@@ -31,8 +31,8 @@ final class ContainerFields {
   /// The test of a health check.
   ///
   /// @param own the service's `x-skein`, which gets a test that Docker lacks
-  static Block healthTest(Fields check, Block own) {
-    var block = new Block();
+  static YamlMapping healthTest(UnreadFields check, YamlMapping own) {
+    var block = new YamlMapping();
     var test = check.texts("Test");
     switch (test.isEmpty() ? "" : test.getFirst()) {
       case "NONE" -> block.put("disable", true);

@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.export;
 
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Fields;
+import dev.skein.cli.compose.model.UnreadFields;
+import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.model.Defaults;
 
 /// Writes the parts of a service's `deploy` that have no row in [ServiceOptions], and its platform.
@@ -9,8 +9,8 @@ final class DeployFields {
 
   private DeployFields() {}
 
-  static Block mode(Fields mode) {
-    var deploy = new Block();
+  static YamlMapping mode(UnreadFields mode) {
+    var deploy = new YamlMapping();
     if (mode.has("ReplicatedJob")) {
       // A file has one number for both.
       var job = mode.at("ReplicatedJob");
@@ -25,7 +25,7 @@ final class DeployFields {
   }
 
   /// Several platforms are those of the image, which a deployment looks up again.
-  static String platform(Fields placement) {
+  static String platform(UnreadFields placement) {
     var platforms = placement.each("Platforms");
     placement.take("Platforms");
     if (platforms.size() != 1) {

@@ -2,9 +2,9 @@ package dev.skein.cli.compose.export;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
-import dev.skein.cli.compose.convert.Conversion;
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Fields;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.compose.model.UnreadFields;
+import dev.skein.cli.compose.model.YamlMapping;
 import java.nio.file.Path;
 import java.util.ArrayList;
 
@@ -16,7 +16,7 @@ final class MountFields {
 
   private MountFields() {}
 
-  static void map(Fields spec, Block service, Declarations declared) {
+  static void map(UnreadFields spec, YamlMapping service, TopLevelResources declared) {
     var shipped = spec.pairs("ShippedFrom");
     var volumes = new ArrayList<Object>();
     var temporary = new ArrayList<String>();
@@ -31,7 +31,7 @@ final class MountFields {
         case "bind" -> volumes.add(bind(mount));
         case "volume" -> volumes.add(volume(mount, declared));
         case "image" -> {
-          var options = new Block().put("subpath", mount.at("ImageOptions").take("Subpath"));
+          var options = new YamlMapping().put("subpath", mount.at("ImageOptions").take("Subpath"));
           volumes.add(entry(mount, mount.text("Source"), options, false));
         }
         default -> {}
@@ -42,7 +42,8 @@ final class MountFields {
 
   /// @param options of the mount's type
   /// @param mayBeShort whether the short form would mean the same
-  private static Object entry(Fields mount, String source, Block options, boolean mayBeShort) {
+  private static Object entry(
+      UnreadFields mount, String source, YamlMapping options, boolean mayBeShort) {
     var type = mount.text("Type");
     var target = mount.text("Target");
     var readOnly = mount.flag("ReadOnly");
@@ -53,7 +54,7 @@ final class MountFields {
         && !(source + target).contains(":")) {
       return source + ":" + target + (readOnly ? ":ro" : "");
     }
-    return new Block()
+    return new YamlMapping()
         .put("type", type)
         .put("source", source)
         .put("target", target)
@@ -62,10 +63,10 @@ final class MountFields {
         .put(type, options);
   }
 
-  private static Object bind(Fields mount) {
+  private static Object bind(UnreadFields mount) {
     var given = mount.at("BindOptions");
     var options =
-        new Block()
+        new YamlMapping()
             .put("propagation", given.take("Propagation"))
             .put("recursive", given.flag("NonRecursive") ? "disabled" : "")
             .put("recursive", given.flag("ReadOnlyNonRecursive") ? "writable" : "")
@@ -79,12 +80,12 @@ final class MountFields {
     return entry(mount, mount.text("Source"), options, mayBeShort);
   }
 
-  private static Object volume(Fields mount, Declarations declared) {
+  private static Object volume(UnreadFields mount, TopLevelResources declared) {
     var given = mount.at("VolumeOptions");
     var name = mount.text("Source");
     var source = name.isEmpty() ? "" : declared.volume(name, given);
     var options =
-        new Block()
+        new YamlMapping()
             .put("nocopy", given.take("NoCopy"))
             .put("subpath", given.take("Subpath"))
             .put("labels", given.take("Labels"));
@@ -92,18 +93,18 @@ final class MountFields {
   }
 
   /// The name of the image or volume tells how the path was written, and so where the project is.
-  private static Object shipped(Fields mount, Path origin, Declarations declared) {
+  private static Object shipped(UnreadFields mount, Path origin, TopLevelResources declared) {
     var name = mount.text("Source").replaceFirst("@.*", "");
     var bind = mount.at("VolumeOptions").at("ProjectBind").text("Path");
     mount.take("ImageOptions");
     mount.take("VolumeOptions");
     mount.json().addProperty("Type", "bind");
-    var options = new Block().put("create_host_path", true);
+    var options = new YamlMapping().put("create_host_path", true);
     for (var base = origin; base != null; base = base.getParent()) {
       for (var up = 0; up <= PARENTS_MAX; up++) {
         var relative = Path.of("../".repeat(up)).resolve(base.relativize(origin)).toString();
         if (bind.isEmpty()
-            ? name.endsWith(Conversion.shippedName(relative))
+            ? name.endsWith(ConvertedStack.shippedName(relative))
             : Path.of(bind).normalize().equals(Path.of(relative))) {
           declared.warn(
               "the files of relative binds are not exported: save the file in the project's"
@@ -115,10 +116,10 @@ final class MountFields {
     }
     declared.warn(
         "%s was shipped with the stack, but is written as a path of the node".formatted(origin));
-    return entry(mount, origin.toString(), new Block(), false);
+    return entry(mount, origin.toString(), new YamlMapping(), false);
   }
 
-  private static String tmpfs(Fields mount) {
+  private static String tmpfs(UnreadFields mount) {
     var given = mount.without("Type", "tmpfs").at("TmpfsOptions");
     var options = new ArrayList<String>();
     var size = given.size("SizeBytes");

@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.export;
 
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Fields;
+import dev.skein.cli.compose.model.UnreadFields;
+import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.value.PortOption;
 import dev.skein.model.Networks;
 import java.io.IOException;
@@ -16,9 +16,14 @@ final class NetworkFields {
 
   /// @param key the service's name in the file, which is its alias by itself
   /// @param own the service's `x-skein`
-  static void map(String key, Fields spec, Block service, Block own, Declarations declared)
+  static void map(
+      String key,
+      UnreadFields spec,
+      YamlMapping service,
+      YamlMapping own,
+      TopLevelResources declared)
       throws IOException {
-    var options = new ArrayList<Block>();
+    var options = new ArrayList<YamlMapping>();
     var ports =
         spec.at("EndpointSpec").each("Ports").stream().map(port -> port(port, options)).toList();
     service.put("ports", ports);
@@ -27,7 +32,7 @@ final class NetworkFields {
     // Older clients of Docker's wrote the networks beside the template.
     var attachments = new ArrayList<>(spec.at("TaskTemplate").each("Networks"));
     attachments.addAll(spec.each("Networks"));
-    var networks = new Block();
+    var networks = new YamlMapping();
     var exact = !attachments.isEmpty() || own.json().has("runtime");
     if (!exact) {
       service.put("network_mode", Networks.BRIDGE);
@@ -44,7 +49,7 @@ final class NetworkFields {
       exact &= aliases.reversed().remove(key) || Networks.isLocal(name);
       networks.set(
           declared.network(network),
-          new Block()
+          new YamlMapping()
               .put("aliases", aliases)
               .put("ipv4_address", attachment.take("IPv4Address"))
               .put("ipv6_address", attachment.take("IPv6Address"))
@@ -55,7 +60,7 @@ final class NetworkFields {
           "service %s was not made from a file: deploying the file replaces its tasks"
               .formatted(key));
     }
-    if (!networks.json().asMap().values().stream().allMatch(Block::isEmpty)) {
+    if (!networks.json().asMap().values().stream().allMatch(YamlMapping::isEmpty)) {
       service.put("networks", networks);
     } else if (!networks.json().keySet().equals(Set.of("default"))) {
       service.put("networks", List.copyOf(networks.json().keySet()));
@@ -63,19 +68,22 @@ final class NetworkFields {
   }
 
   /// @param options gets the port's entry for `x-skein`, if it needs one
-  private static Object port(Fields port, List<Block> options) {
+  private static Object port(UnreadFields port, List<YamlMapping> options) {
     var target = port.number("TargetPort");
     var published = port.number("PublishedPort");
     var protocol = port.without("Protocol", "tcp").text("Protocol");
     var address = port.text("HostAddr");
     var numbers =
-        new Block().put("target", target).put("published", published).put("protocol", protocol);
-    var chosen = new Block();
+        new YamlMapping()
+            .put("target", target)
+            .put("published", published)
+            .put("protocol", protocol);
+    var chosen = new YamlMapping();
     for (var option : PortOption.values()) {
       chosen.put(option.key().replace('-', '_'), port.at("Options").take(option.field()));
     }
     if (!chosen.isEmpty()) {
-      options.add(new Block().putAll(numbers).putAll(chosen));
+      options.add(new YamlMapping().putAll(numbers).putAll(chosen));
     }
     var mode = port.without("PublishMode", "ingress").text("PublishMode");
     var name = port.text("Name");

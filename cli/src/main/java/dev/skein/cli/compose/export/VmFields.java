@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.export;
 
-import dev.skein.cli.compose.model.Block;
-import dev.skein.cli.compose.model.Fields;
+import dev.skein.cli.compose.model.UnreadFields;
+import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.model.Vms;
 import java.util.ArrayList;
 
@@ -12,15 +12,15 @@ final class VmFields {
   /// Takes the mounts, which are the machine's disks.
   ///
   /// @param block has the keys of the machine's rows in [ServiceOptions]
-  static Block addDisks(Block block, Fields task, Declarations declared) {
+  static YamlMapping addDisks(YamlMapping block, UnreadFields task, TopLevelResources declared) {
     // The managers find them again.
     task.at("VM").take("ImageLabels");
-    var disks = new ArrayList<Block>();
+    var disks = new ArrayList<YamlMapping>();
     for (var mount : task.at("ContainerSpec").each("Mounts")) {
       mount.take("Type");
       var options = mount.at("VolumeOptions");
       var disk =
-          new Block()
+          new YamlMapping()
               .put("source", declared.volume(mount.text("Source"), options))
               .put("size", options.size("DiskBytes"))
               .put("read_only", mount.take("ReadOnly"));

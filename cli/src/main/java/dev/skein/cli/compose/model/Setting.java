@@ -21,7 +21,7 @@ public final class Setting {
   private static final String UNSPECIFIED = "UNSPECIFIED";
 
   private final Project project;
-  private final Problems problems;
+  private final Diagnostics problems;
   private final Set<String> warned;
   private final String path;
   private final String name;
@@ -29,7 +29,7 @@ public final class Setting {
 
   private Setting(
       Project project,
-      Problems problems,
+      Diagnostics problems,
       Set<String> warned,
       String path,
       String name,
@@ -42,7 +42,7 @@ public final class Setting {
     this.value = value;
   }
 
-  public static Setting root(Project project, Problems problems) {
+  public static Setting root(Project project, Diagnostics problems) {
     return new Setting(project, problems, new HashSet<>(), "", "", project.root());
   }
 
@@ -59,7 +59,7 @@ public final class Setting {
     return value;
   }
 
-  public Place place() {
+  public SourceLocation place() {
     return value.place();
   }
 
@@ -254,10 +254,10 @@ public final class Setting {
 
   /// Says something about the whole project.
   public void warnOfProject(String message) {
-    problems.warn(new Place(place().file(), 0), "", message);
+    problems.warn(new SourceLocation(place().file(), 0), "", message);
   }
 
-  /// See [Problems#note].
+  /// See [Diagnostics#note].
   public void note(String message) {
     problems.note(message);
   }

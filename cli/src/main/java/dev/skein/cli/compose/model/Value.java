@@ -6,16 +6,16 @@ import java.util.SequencedMap;
 /// A value of a Compose file.
 public sealed interface Value {
   /// For a value in a mapping, the line of its key.
-  Place place();
+  SourceLocation place();
 
   /// A text, a number or a boolean. In a [Project], numbers are decimal, and booleans are `true` or
   /// `false`.
-  record Scalar(Place place, String text) implements Value {}
+  record Scalar(SourceLocation place, String text) implements Value {}
 
   /// YAML's null.
-  record Empty(Place place) implements Value {}
+  record Empty(SourceLocation place) implements Value {}
 
-  record Sequence(Place place, List<Value> items) implements Value {}
+  record Sequence(SourceLocation place, List<Value> items) implements Value {}
 
-  record Mapping(Place place, SequencedMap<String, Value> entries) implements Value {}
+  record Mapping(SourceLocation place, SequencedMap<String, Value> entries) implements Value {}
 }

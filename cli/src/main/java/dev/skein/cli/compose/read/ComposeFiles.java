@@ -1,10 +1,10 @@
 package dev.skein.cli.compose.read;
 
-import static dev.skein.cli.compose.read.Values.text;
+import static dev.skein.cli.compose.read.ValueAccess.text;
 
-import dev.skein.cli.compose.model.Place;
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.SourceLocation;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.framework.Failures;
 import dev.skein.cli.yaml.YamlDocument;
@@ -40,25 +40,25 @@ public final class ComposeFiles {
   private static final Path INPUT = Path.of("/dev/stdin");
 
   private final ComposeOptions options;
-  private final Reading reading;
+  private final LoadContext context;
   private final Map<String, String> variables;
 
-  private ComposeFiles(ComposeOptions options, Problems problems) {
+  private ComposeFiles(ComposeOptions options, Diagnostics problems) {
     this.options = options;
-    reading = new Reading(options, problems);
+    context = new LoadContext(options, problems);
     variables = new HashMap<>(options.environment());
     variables.putIfAbsent("PWD", options.workingDirectory().toString());
   }
 
   /// The project without its invalid values; null if nothing useful can be read. Either way,
   /// `problems` has the errors.
-  public static @Nullable Project load(ComposeOptions options, Problems problems) {
+  public static @Nullable Project load(ComposeOptions options, Diagnostics problems) {
     try {
       return new ComposeFiles(options, problems).load();
-    } catch (Reading.LimitException e) {
+    } catch (LoadContext.LimitException e) {
       return null;
     } catch (InvalidPathException e) {
-      problems.error(new Place(e.getInput(), 0), "", "is not a path: " + e.getReason());
+      problems.error(new SourceLocation(e.getInput(), 0), "", "is not a path: " + e.getReason());
       return null;
     }
   }
@@ -81,7 +81,7 @@ public final class ComposeFiles {
     if (envFiles.isEmpty() && !directory.equals(start)) {
       readVariables(dotEnv(directory));
     }
-    var sources = new ArrayList<Assembly.Source>();
+    var sources = new ArrayList<IncludeMerger.Source>();
     for (var file : files) {
       var source = source(file);
       if (source != null) {
@@ -93,17 +93,17 @@ public final class ComposeFiles {
     }
     var name = name(sources, directory);
     variables.put("COMPOSE_PROJECT_NAME", name);
-    var root = new Assembly(reading, directory, variables, List.of()).of(sources);
+    var root = new IncludeMerger(context, directory, variables, List.of()).of(sources);
     var profiles =
         options.profiles().isEmpty() ? listed("COMPOSE_PROFILES", ",") : options.profiles();
-    var finished = new Resolution(reading, root, variables).finish(name, profiles);
-    reading.includedVariables.forEach(variables::putIfAbsent);
+    var finished = new ProjectResolver(context, root, variables).finish(name, profiles);
+    context.includedVariables.forEach(variables::putIfAbsent);
     return new Project(
         name,
         directory,
         finished,
         Collections.unmodifiableMap(variables),
-        List.copyOf(reading.inactive));
+        List.copyOf(context.inactive));
   }
 
   private List<String> listed(String variable, String separator) {
@@ -130,7 +130,7 @@ public final class ComposeFiles {
     }
     for (var file : files) {
       var parent = file.getParent();
-      if (parent != null && !Reading.isDescriptor(file)) {
+      if (parent != null && !LoadContext.isDescriptor(file)) {
         return parent;
       }
     }
@@ -148,7 +148,7 @@ public final class ComposeFiles {
   private void readVariables(List<Path> files) {
     var found = new LinkedHashMap<String, Value>();
     for (var file : files) {
-      EnvFile.read(reading, file, null, "", false, variables::get, found);
+      EnvFile.read(context, file, null, "", false, variables::get, found);
     }
     found.forEach((name, value) -> variables.putIfAbsent(name, text(value)));
   }
@@ -161,8 +161,8 @@ public final class ComposeFiles {
         return files;
       }
     }
-    reading.error(
-        reading.place(start),
+    context.error(
+        context.place(start),
         "",
         "no compose.yaml or docker-compose.yml is here or above: name a file with -c");
     return List.of();
@@ -176,28 +176,28 @@ public final class ComposeFiles {
       if (Files.exists(file) && found.isEmpty()) {
         found.add(file);
       } else if (Files.exists(file)) {
-        reading.warn(
-            reading.place(file), "", "is ignored beside " + found.getFirst().getFileName());
+        context.warn(
+            context.place(file), "", "is ignored beside " + found.getFirst().getFileName());
       }
     }
     return found;
   }
 
-  private Assembly.@Nullable Source source(Path file) {
+  private IncludeMerger.@Nullable Source source(Path file) {
     if (!file.equals(INPUT)) {
-      var text = reading.read(file, null, "");
-      return Assembly.Source.parse(reading, file, reading.place(file).file(), text);
+      var text = context.read(file, null, "");
+      return IncludeMerger.Source.parse(context, file, context.place(file).file(), text);
     }
     try {
       var text = TextFile.read(System.in, "the text");
-      return Assembly.Source.parse(reading, file, "standard input", text);
+      return IncludeMerger.Source.parse(context, file, "standard input", text);
     } catch (IOException e) {
-      reading.error(new Place("standard input", 0), "", Failures.message(e));
+      context.error(new SourceLocation("standard input", 0), "", Failures.message(e));
       return null;
     }
   }
 
-  private String name(List<Assembly.Source> sources, Path directory) {
+  private String name(List<IncludeMerger.Source> sources, Path directory) {
     var given =
         options.name().isEmpty()
             ? variables.getOrDefault("COMPOSE_PROJECT_NAME", "")
@@ -214,8 +214,8 @@ public final class ComposeFiles {
         try {
           var own = normalized(Interpolation.of(written.getValue(), variables::get, _ -> {}));
           if (own.isEmpty()) {
-            var place = new Place(source.shown(), YamlDocument.line(written));
-            reading.warn(place, "name", "is ignored: write a name of a-z, 0-9, _ and -");
+            var place = new SourceLocation(source.shown(), YamlDocument.line(written));
+            context.warn(place, "name", "is ignored: write a name of a-z, 0-9, _ and -");
           } else {
             name = own;
           }
@@ -226,8 +226,8 @@ public final class ComposeFiles {
       }
     }
     if (name.isEmpty()) {
-      reading.error(
-          new Place(sources.getFirst().shown(), 0),
+      context.error(
+          new SourceLocation(sources.getFirst().shown(), 0),
           "name",
           "the directory's name has none of a-z and 0-9: add \"name: NAME\" to the file");
     }

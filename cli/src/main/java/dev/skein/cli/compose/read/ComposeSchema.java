@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.read;
 
-import dev.skein.cli.compose.read.Type.Field;
-import dev.skein.cli.compose.read.Type.Kind;
+import dev.skein.cli.compose.read.SchemaType.Field;
+import dev.skein.cli.compose.read.SchemaType.Kind;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -117,20 +117,20 @@ final class ComposeSchema {
       """;
 
   /// The type of a whole file.
-  static final Type FILE = parse();
+  static final SchemaType FILE = parse();
 
-  static final Type SERVICE = FILE.child("services").item();
+  static final SchemaType SERVICE = FILE.child("services").item();
 
   private ComposeSchema() {}
 
-  private static Type parse() {
-    var named = new HashMap<String, Type>();
+  private static SchemaType parse() {
+    var named = new HashMap<String, SchemaType>();
     for (var line : TABLE.replace("\n  ", " ").split("\n", 0)) {
       var words = List.of(line.split(" "));
       var name = words.getFirst().replace(":", "");
       if (words.get(1).equals("=")) {
         var type = type(words.get(2), named);
-        named.put(name, new Type(name, type.kind(), type.element(), Map.of()));
+        named.put(name, new SchemaType(name, type.kind(), type.element(), Map.of()));
         continue;
       }
       var fields = new LinkedHashMap<String, Field>();
@@ -146,21 +146,21 @@ final class ComposeSchema {
                 key.contains("+"),
                 withDefault.length == 1 ? "" : withDefault[1]));
       }
-      named.put(name, new Type(name, Kind.RECORD, null, fields));
+      named.put(name, new SchemaType(name, Kind.RECORD, null, fields));
     }
     return type("file", named);
   }
 
-  private static Type type(String text, Map<String, Type> named) {
+  private static SchemaType type(String text, Map<String, SchemaType> named) {
     if (text.startsWith("[") || text.startsWith("{")) {
       var element = type(text.substring(1, text.length() - 1), named);
-      return new Type(text, text.startsWith("[") ? Kind.LIST : Kind.MAP, element, Map.of());
+      return new SchemaType(text, text.startsWith("[") ? Kind.LIST : Kind.MAP, element, Map.of());
     }
     var known = named.get(text);
     if (known != null) {
       return known;
     }
     var kind = text.contains("|") ? Kind.CHOICE : Kind.valueOf(text.toUpperCase(Locale.ROOT));
-    return new Type(text, kind, null, Map.of());
+    return new SchemaType(text, kind, null, Map.of());
   }
 }

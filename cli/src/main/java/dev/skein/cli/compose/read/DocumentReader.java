@@ -1,16 +1,16 @@
 package dev.skein.cli.compose.read;
 
-import static dev.skein.cli.compose.read.Values.entries;
-import static dev.skein.cli.compose.read.Values.items;
-import static dev.skein.cli.compose.read.Values.text;
+import static dev.skein.cli.compose.read.ValueAccess.entries;
+import static dev.skein.cli.compose.read.ValueAccess.items;
+import static dev.skein.cli.compose.read.ValueAccess.text;
 
-import dev.skein.cli.compose.model.Place;
+import dev.skein.cli.compose.model.SourceLocation;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.model.Value.Empty;
 import dev.skein.cli.compose.model.Value.Mapping;
 import dev.skein.cli.compose.model.Value.Scalar;
 import dev.skein.cli.compose.model.Value.Sequence;
-import dev.skein.cli.compose.read.Type.Kind;
+import dev.skein.cli.compose.read.SchemaType.Kind;
 import dev.skein.cli.yaml.YamlDocument;
 import java.math.BigInteger;
 import java.nio.file.Path;
@@ -38,43 +38,43 @@ final class DocumentReader {
   private static final Set<String> NAMED = Set.of("service", "volume", "secret", "config");
 
   /// `extra_hosts` as a mapping.
-  private static final Type ADDRESSES =
-      new Type("addresses", Kind.MAP, ComposeSchema.SERVICE.child("dns"), Map.of());
+  private static final SchemaType ADDRESSES =
+      new SchemaType("addresses", Kind.MAP, ComposeSchema.SERVICE.child("dns"), Map.of());
 
-  private final Reading reading;
+  private final LoadContext context;
   private final String file;
   private final Path directory;
   private final Map<String, String> variables;
   private final RecordRules rules;
 
   /// @param directory the base of relative paths
-  DocumentReader(Reading reading, String file, Path directory, Map<String, String> variables) {
-    this.reading = reading;
+  DocumentReader(LoadContext context, String file, Path directory, Map<String, String> variables) {
+    this.context = context;
     this.file = file;
     this.directory = directory;
     this.variables = variables;
-    rules = new RecordRules(reading, directory, variables);
+    rules = new RecordRules(context, directory, variables);
   }
 
   Mapping read(Node root) {
     var place = place(root);
     var value = value(root, ComposeSchema.FILE, "", place);
-    return value instanceof Mapping mapping ? mapping : Values.mapping(place);
+    return value instanceof Mapping mapping ? mapping : ValueAccess.mapping(place);
   }
 
-  private Place place(Node node) {
-    return new Place(file, YamlDocument.line(node));
+  private SourceLocation place(Node node) {
+    return new SourceLocation(file, YamlDocument.line(node));
   }
 
-  private @Nullable Value value(Node node, Type type, String key, Place place) {
+  private @Nullable Value value(Node node, SchemaType type, String key, SourceLocation place) {
     var tag = node.getTag().getValue();
     if (tag.equals("!reset")) {
-      return reading.replacing(new Empty(place));
+      return context.replacing(new Empty(place));
     }
     if (tag.startsWith("!") && !tag.equals("!override") && !node.getTag().equals(Tag.ENV_TAG)) {
-      reading.warn(place, key, "YAML drops a first word that begins with !: put it in quotes");
+      context.warn(place, key, "YAML drops a first word that begins with !: put it in quotes");
     }
-    reading.spend(place, 0);
+    context.spend(place, 0);
     var value =
         switch (node) {
           case MappingNode mapping -> mapping(mapping, type, key, place);
@@ -82,10 +82,11 @@ final class DocumentReader {
           case ScalarNode scalar -> scalar(scalar, type, key, place);
           default -> throw new IllegalStateException("a node of " + node.getClass());
         };
-    return value != null && tag.equals("!override") ? reading.replacing(value) : value;
+    return value != null && tag.equals("!override") ? context.replacing(value) : value;
   }
 
-  private @Nullable Value scalar(ScalarNode node, Type type, String key, Place place) {
+  private @Nullable Value scalar(
+      ScalarNode node, SchemaType type, String key, SourceLocation place) {
     var written = node.getValue();
     if (node.isPlain() && List.of("", "~", "null", "Null", "NULL").contains(written)) {
       return node.getTag().equals(Tag.STR)
@@ -95,11 +96,11 @@ final class DocumentReader {
     var kind = type.kind();
     var bare = node.isPlain() && (!node.getTag().equals(Tag.STR) || written.contains("_"));
     var isText = kind == Kind.TEXT || kind == Kind.PATH || type.element() != null;
-    var respelled = bare && !isText ? Scalars.respelled(written) : written;
+    var respelled = bare && !isText ? ScalarRules.respelled(written) : written;
     if (kind == Kind.VALUE && !respelled.equalsIgnoreCase(written)) {
-      reading.warn(place, key, "YAML changes the spelling of this number: put it in quotes");
+      context.warn(place, key, "YAML changes the spelling of this number: put it in quotes");
     }
-    if (kind == Kind.MODE && bare && Scalars.isNumber(respelled) && !respelled.contains(".")) {
+    if (kind == Kind.MODE && bare && ScalarRules.isNumber(respelled) && !respelled.contains(".")) {
       // Only a mode in quotes is octal without a leading zero.
       respelled = new BigInteger(respelled).toString(8);
     }
@@ -107,22 +108,23 @@ final class DocumentReader {
     return text == null ? null : typed(text, written, type, key, place);
   }
 
-  private @Nullable String interpolated(String written, String key, Place place) {
+  private @Nullable String interpolated(String written, String key, SourceLocation place) {
     try {
       var text =
-          reading.options.skipInterpolation()
+          context.options.skipInterpolation()
               ? written
-              : Interpolation.of(written, variables::get, name -> reading.unset(place, key, name));
-      reading.spend(place, text.length());
+              : Interpolation.of(written, variables::get, name -> context.unset(place, key, name));
+      context.spend(place, text.length());
       return text;
     } catch (IllegalArgumentException e) {
-      reading.error(place, key, String.valueOf(e.getMessage()));
+      context.error(place, key, String.valueOf(e.getMessage()));
       return null;
     }
   }
 
   /// @param written the text before its variables were replaced, which errors may quote
-  private @Nullable Value typed(String text, String written, Type type, String key, Place place) {
+  private @Nullable Value typed(
+      String text, String written, SchemaType type, String key, SourceLocation place) {
     var mainKey = ShortForms.mainKey(type);
     if (mainKey != null || ShortForms.isSingle(type)) {
       var part = typed(text, written, type.child(mainKey == null ? "" : mainKey), key, place);
@@ -133,54 +135,56 @@ final class DocumentReader {
           ? new Sequence(place, text.isEmpty() ? List.of() : List.of(part))
           : new Mapping(place, new LinkedHashMap<>(Map.of(mainKey, part)));
     }
-    if (reading.options.skipInterpolation() && text.contains("$")) {
+    if (context.options.skipInterpolation() && text.contains("$")) {
       return new Scalar(place, text);
     }
     try {
       var expanded = ShortForms.expanded(type, text, place);
       if (expanded != null) {
-        reading.spend(expanded);
+        context.spend(expanded);
         return expanded instanceof Mapping record ? rules.finished(record, type, key) : expanded;
       }
       var kind = type.kind();
-      var isPath = kind == Kind.PATH || (kind == Kind.CONTEXT && !Scalars.isRemote(text));
+      var isPath = kind == Kind.PATH || (kind == Kind.CONTEXT && !ScalarRules.isRemote(text));
       return new Scalar(
-          place, isPath ? Scalars.path(text, directory, variables) : Scalars.checked(type, text));
+          place,
+          isPath ? ScalarRules.path(text, directory, variables) : ScalarRules.checked(type, text));
     } catch (IllegalArgumentException e) {
       var maybeSecret =
           type.kind() == Kind.MAP || List.of("command", "secret").contains(type.name());
-      var what = maybeSecret ? "this text" : Reading.quoted(written);
+      var what = maybeSecret ? "this text" : LoadContext.quoted(written);
       var empty = text.isEmpty() && !written.isEmpty();
-      reading.error(place, key, what + (empty ? " is empty: " : " is invalid: ") + e.getMessage());
+      context.error(place, key, what + (empty ? " is empty: " : " is invalid: ") + e.getMessage());
       return null;
     }
   }
 
-  private @Nullable Value sequence(SequenceNode node, Type type, String key, Place place) {
+  private @Nullable Value sequence(
+      SequenceNode node, SchemaType type, String key, SourceLocation place) {
     var listed = ShortForms.isListed(type);
     if (!listed && type.kind() != Kind.LIST && type.kind() != Kind.ANY) {
-      reading.error(place, key, "is a list: write " + Scalars.expected(type));
+      context.error(place, key, "is a list: write " + ScalarRules.expected(type));
       return null;
     }
-    var itemType = listed ? Type.of(Kind.TEXT) : type.item();
+    var itemType = listed ? SchemaType.of(Kind.TEXT) : type.item();
     var items = new ArrayList<Value>();
-    var map = Values.mapping(place);
+    var map = ValueAccess.mapping(place);
     var index = 0;
     for (var itemNode : node.getValue()) {
       var itemKey = key + "[" + index++ + "]";
       if (listed && type.item().kind() != Kind.RECORD && itemNode instanceof MappingNode) {
-        reading.error(place(itemNode), itemKey, "write NAME=value, in quotes if it has \": \"");
+        context.error(place(itemNode), itemKey, "write NAME=value, in quotes if it has \": \"");
         continue;
       }
-      var errors = reading.errors();
+      var errors = context.errors();
       var item = value(itemNode, itemType, itemKey, place(itemNode));
       if (item == null
-          || reading.errors() > errors
-          || (item instanceof Empty && reading.replaces(item))) {
+          || context.errors() > errors
+          || (item instanceof Empty && context.replaces(item))) {
         continue;
       }
       if (item instanceof Empty && type.kind() != Kind.ANY) {
-        reading.error(item.place(), itemKey, "is empty: write a value, or remove the item");
+        context.error(item.place(), itemKey, "is empty: write a value, or remove the item");
       } else if (listed) {
         addListed(item, type, itemKey, map);
       } else if (type.name().equals("hosts")) {
@@ -191,24 +195,24 @@ final class DocumentReader {
         items.add(item);
       }
     }
-    return listed ? map : Merge.unique(reading, type, items, key, place, true);
+    return listed ? map : ValueMerger.unique(context, type, items, key, place, true);
   }
 
   /// Adds `NAME` or `NAME=value` to a map.
-  private void addListed(Value item, Type type, String key, Mapping map) {
+  private void addListed(Value item, SchemaType type, String key, Mapping map) {
     var place = item.place();
     var parts = text(item).split("=", type.item().kind() == Kind.RECORD ? 1 : 2);
     Value value = new Empty(place);
     if (parts[0].isEmpty()) {
-      reading.warn(place, key, "has no name, and is ignored");
+      context.warn(place, key, "has no name, and is ignored");
       return;
     } else if (parts.length == 2) {
       value = typed(parts[1], parts[0], type.item(), key, place);
     } else if (type.name().equals("dependencies")) {
-      value = Values.mapping(place, "condition", "service_started", "required", "true");
+      value = ValueAccess.mapping(place, "condition", "service_started", "required", "true");
     }
     if (!parts[0].equals(parts[0].strip())) {
-      reading.warn(place, key, "the space before = is a part of the name: remove it");
+      context.warn(place, key, "the space before = is a part of the name: remove it");
     }
     if (value != null) {
       map.entries().put(parts[0], entry(parts[0], value, type));
@@ -216,39 +220,40 @@ final class DocumentReader {
   }
 
   /// A map's value, with what null means in that map.
-  private Value entry(String name, Value value, Type type) {
-    if (!(value instanceof Empty) || reading.replaces(value)) {
+  private Value entry(String name, Value value, SchemaType type) {
+    if (!(value instanceof Empty) || context.replaces(value)) {
       return value;
     }
     var place = value.place();
     return switch (type.name()) {
       case "variables" ->
-          variables.containsKey(name) && !reading.options.skipInterpolation()
+          variables.containsKey(name) && !context.options.skipInterpolation()
               ? spent(new Scalar(place, variables.get(name)))
               : value;
       case "pairs", "options" -> new Scalar(place, "");
       case "attachments", "uses" -> value;
-      default -> type.item().kind() == Kind.RECORD ? Values.mapping(place) : value;
+      default -> type.item().kind() == Kind.RECORD ? ValueAccess.mapping(place) : value;
     };
   }
 
   private Value spent(Value value) {
-    reading.spend(value);
+    context.spend(value);
     return value;
   }
 
-  private List<Value> hosts(String text, String key, Place place) {
+  private List<Value> hosts(String text, String key, SourceLocation place) {
     try {
-      return reading.options.skipInterpolation() && text.contains("$")
+      return context.options.skipInterpolation() && text.contains("$")
           ? List.of(new Scalar(place, text))
           : items(spent(ShortForms.hosts(text, place)));
     } catch (IllegalArgumentException e) {
-      reading.tolerate(place, key, String.valueOf(e.getMessage()));
+      context.tolerate(place, key, String.valueOf(e.getMessage()));
       return List.of();
     }
   }
 
-  private @Nullable Value mapping(MappingNode node, Type type, String key, Place place) {
+  private @Nullable Value mapping(
+      MappingNode node, SchemaType type, String key, SourceLocation place) {
     if (type.name().equals("hosts")) {
       var hosts = new ArrayList<Value>();
       var byName = mapping(node, ADDRESSES, key, place);
@@ -260,23 +265,23 @@ final class DocumentReader {
       return new Sequence(place, hosts);
     }
     if (!List.of(Kind.MAP, Kind.RECORD, Kind.ANY).contains(type.kind())) {
-      reading.error(place, key, "is a mapping: write " + Scalars.expected(type));
+      context.error(place, key, "is a mapping: write " + ScalarRules.expected(type));
       return null;
     }
-    var mapping = Values.mapping(place);
+    var mapping = ValueAccess.mapping(place);
     var lines = new HashMap<String, Integer>();
     for (var tuple : node.getValue()) {
       var at = place(tuple.getKeyNode());
       if (!(tuple.getKeyNode() instanceof ScalarNode keyNode)) {
-        reading.error(at, key, "has a key that is no text: put a value with {{ in quotes");
+        context.error(at, key, "has a key that is no text: put a value with {{ in quotes");
         continue;
       }
       var name = keyNode.getValue();
-      var below = Values.below(key, name);
-      reading.spend(at, below.length());
+      var below = ValueAccess.below(key, name);
+      context.spend(at, below.length());
       var first = lines.putIfAbsent(name, at.line());
       if (first != null) {
-        reading.error(at, below, "is on line " + first + " already: keep one of the two");
+        context.error(at, below, "is on line " + first + " already: keep one of the two");
       } else {
         add(name, tuple.getValueNode(), type, below, at, mapping);
       }
@@ -284,7 +289,8 @@ final class DocumentReader {
     return rules.finished(mapping, type, key);
   }
 
-  private void add(String name, Node node, Type type, String key, Place place, Mapping mapping) {
+  private void add(
+      String name, Node node, SchemaType type, String key, SourceLocation place, Mapping mapping) {
     if (type.name().equals("service") && name.equals("cgroupns_mode")) {
       // The name in files of version 3.
       name = "cgroup";
@@ -295,18 +301,18 @@ final class DocumentReader {
       return;
     }
     if (NAMED.contains(type.item().name()) && !NAME.matcher(name).matches()) {
-      reading.error(place, key, "write a name of letters, digits, _, . and -");
+      context.error(place, key, "write a name of letters, digits, _, . and -");
     }
     var value = value(node, type.child(name), key, place);
     if (value == null) {
       return;
     }
     // Null restores the image's command, and otherwise says nothing.
-    if (isRecord && value instanceof Empty && !reading.replaces(value)) {
+    if (isRecord && value instanceof Empty && !context.replaces(value)) {
       if (!type.child(name).name().equals("command")) {
         return;
       }
-      reading.replacing(value);
+      context.replacing(value);
     }
     mapping.entries().put(name, isRecord ? value : entry(name, value, type));
   }

@@ -1,8 +1,8 @@
 package dev.skein.cli.compose.read;
 
-import static dev.skein.cli.compose.read.Values.text;
+import static dev.skein.cli.compose.read.ValueAccess.text;
 
-import dev.skein.cli.compose.model.Place;
+import dev.skein.cli.compose.model.SourceLocation;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.model.Value.Scalar;
 import java.nio.file.Path;
@@ -19,7 +19,7 @@ final class EnvFile {
   private static final Pattern RAW_NAME = Pattern.compile("([^\\s=]++)(=|(?=\n|\\z))");
   private static final Pattern ESCAPE = Pattern.compile("\\\\([abfnrtv$\"\\\\]|0[0-3][0-7]{2})");
 
-  private final Reading reading;
+  private final LoadContext context;
   private final String file;
   private final String text;
   private final Function<String, @Nullable String> outside;
@@ -28,12 +28,12 @@ final class EnvFile {
   private int line = 1;
 
   private EnvFile(
-      Reading reading,
+      LoadContext context,
       String file,
       String text,
       Function<String, @Nullable String> outside,
       SequencedMap<String, Value> found) {
-    this.reading = reading;
+    this.context = context;
     this.file = file;
     this.text = text;
     this.outside = outside;
@@ -46,16 +46,16 @@ final class EnvFile {
   /// @param raw whether quotes, comments after values and dollar signs are plain text
   /// @param outside the variables that values may use, before those in `found`
   static void read(
-      Reading reading,
+      LoadContext context,
       Path file,
       @Nullable Value from,
       String key,
       boolean raw,
       Function<String, @Nullable String> outside,
       SequencedMap<String, Value> found) {
-    var text = reading.read(file, from, key);
+    var text = context.read(file, from, key);
     if (text != null) {
-      new EnvFile(reading, reading.place(file).file(), text, outside, found).parse(raw);
+      new EnvFile(context, context.place(file).file(), text, outside, found).parse(raw);
     }
   }
 
@@ -71,8 +71,8 @@ final class EnvFile {
         at = name.end();
         variable(name.group(1), !name.group(2).isEmpty(), raw);
       } else {
-        reading.error(
-            new Place(file, line),
+        context.error(
+            new SourceLocation(file, line),
             "",
             "write NAME=value, with a name of letters, digits, _, . and -, or # for a comment");
         advance(lineEnd());
@@ -81,19 +81,19 @@ final class EnvFile {
   }
 
   private void variable(String name, boolean hasValue, boolean raw) {
-    var place = new Place(file, line);
+    var place = new SourceLocation(file, line);
     try {
       var value = !hasValue ? lookUp(name) : raw ? advance(lineEnd()) : value(place, name);
       if (value != null) {
-        reading.spend(place, value.length());
+        context.spend(place, value.length());
         found.put(name, new Scalar(place, value));
       }
     } catch (IllegalArgumentException e) {
-      reading.error(place, name, String.valueOf(e.getMessage()));
+      context.error(place, name, String.valueOf(e.getMessage()));
     }
   }
 
-  private String value(Place place, String name) {
+  private String value(SourceLocation place, String name) {
     String written;
     if (text.startsWith("'", at)) {
       return quoted('\'').replace("\\'", "'");
@@ -106,7 +106,7 @@ final class EnvFile {
     }
     // What follows a dollar sign may be the rest of a password, so the warning does not name it.
     var warning = "uses a variable that is not set: for a plain $, put the value in single quotes";
-    return Interpolation.of(written, this::lookUp, _ -> reading.warn(place, name, warning));
+    return Interpolation.of(written, this::lookUp, _ -> context.warn(place, name, warning));
   }
 
   /// The text between two quotes, which may have several lines.

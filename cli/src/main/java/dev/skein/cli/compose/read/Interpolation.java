@@ -1,6 +1,6 @@
 package dev.skein.cli.compose.read;
 
-import static dev.skein.cli.compose.read.Values.text;
+import static dev.skein.cli.compose.read.ValueAccess.text;
 
 import dev.skein.model.TextFile;
 import java.util.function.Consumer;

@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.read;
 
-import static dev.skein.cli.compose.read.Values.items;
-import static dev.skein.cli.compose.read.Values.text;
+import static dev.skein.cli.compose.read.ValueAccess.items;
+import static dev.skein.cli.compose.read.ValueAccess.text;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
@@ -14,7 +14,7 @@ import dev.skein.cli.compose.model.Value.Empty;
 import dev.skein.cli.compose.model.Value.Mapping;
 import dev.skein.cli.compose.model.Value.Scalar;
 import dev.skein.cli.compose.model.Value.Sequence;
-import dev.skein.cli.compose.read.Type.Kind;
+import dev.skein.cli.compose.read.SchemaType.Kind;
 import dev.skein.cli.format.Json;
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -67,7 +67,7 @@ public final class ProjectPrinter {
     return out.toString();
   }
 
-  private JsonElement tree(Value value, Type type) {
+  private JsonElement tree(Value value, SchemaType type) {
     return switch (value) {
       case Empty _ -> JsonNull.INSTANCE;
       case Scalar scalar -> primitive(scalar.text(), type);
@@ -85,9 +85,9 @@ public final class ProjectPrinter {
     };
   }
 
-  private JsonElement primitive(String text, Type type) {
+  private JsonElement primitive(String text, SchemaType type) {
     var kind = type.kind();
-    if (kind == Kind.MODE && Scalars.isNumber(text)) {
+    if (kind == Kind.MODE && ScalarRules.isNumber(text)) {
       return new JsonPrimitive("0" + Integer.toOctalString(Integer.parseInt(text)));
     }
     var isText = List.of(Kind.TEXT, Kind.VALUE, Kind.BYTES).contains(kind);
@@ -95,15 +95,15 @@ public final class ProjectPrinter {
       return new JsonPrimitive(text.equals("true"));
     }
     if (!isText
-        && Scalars.isNumber(text)
+        && ScalarRules.isNumber(text)
         && new BigDecimal(text).toString().equals(text)
-        && Scalars.respelled(text).equals(text)) {
+        && ScalarRules.respelled(text).equals(text)) {
       return new JsonPrimitive(new BigDecimal(text));
     }
     return new JsonPrimitive(interpolated ? text.replace("$", "$$") : text);
   }
 
-  private JsonElement map(Mapping mapping, Type type) {
+  private JsonElement map(Mapping mapping, SchemaType type) {
     var sorted = new TreeMap<>(mapping.entries());
     // Variables count only in values, so a name that has one stays in a list.
     var listed =
@@ -116,7 +116,7 @@ public final class ProjectPrinter {
       var value = entry.getValue();
       if (listed || type.name().equals("ssh")) {
         var pair = entry.getKey() + (value instanceof Scalar ? "=" + text(value) : "");
-        list.add(primitive(pair, Type.of(Kind.TEXT)));
+        list.add(primitive(pair, SchemaType.of(Kind.TEXT)));
       } else {
         object.add(entry.getKey(), tree(value, type.item()));
       }
@@ -124,14 +124,14 @@ public final class ProjectPrinter {
     return list.isEmpty() ? object : list;
   }
 
-  private JsonObject record(Mapping mapping, Type type) {
+  private JsonObject record(Mapping mapping, SchemaType type) {
     var object = new JsonObject();
     for (var entry : type.fields().entrySet()) {
       var name = entry.getKey();
       var value = mapping.entries().get(name);
       var printed = value == null ? null : tree(value, entry.getValue().type());
       if (value != null && type.name().equals("tmpfs") && name.equals("mode")) {
-        printed = primitive(text(value), Type.of(Kind.COUNT));
+        printed = primitive(text(value), SchemaType.of(Kind.COUNT));
       }
       if (value != null
           && (entry.getValue().printsZero() || !isZero(value, entry.getValue().type()))) {
@@ -144,7 +144,7 @@ public final class ProjectPrinter {
     }
     for (var entry : mapping.entries().entrySet()) {
       if (entry.getKey().startsWith("x-")) {
-        object.add(entry.getKey(), tree(entry.getValue(), Type.ANY));
+        object.add(entry.getKey(), tree(entry.getValue(), SchemaType.ANY));
       } else if (entry.getKey().equals(Project.RELATIVE) && !json) {
         object.addProperty(RecordRules.PRINTED_RELATIVE, true);
       }
@@ -155,7 +155,7 @@ public final class ProjectPrinter {
     return object;
   }
 
-  private static boolean isZero(Value value, Type type) {
+  private static boolean isZero(Value value, SchemaType type) {
     return switch (value) {
       case Empty _ -> true;
       case Sequence sequence -> sequence.items().isEmpty();

@@ -1,11 +1,11 @@
 package dev.skein.cli.compose.read;
 
-import static dev.skein.cli.compose.read.Values.child;
-import static dev.skein.cli.compose.read.Values.put;
-import static dev.skein.cli.compose.read.Values.text;
+import static dev.skein.cli.compose.read.ValueAccess.child;
+import static dev.skein.cli.compose.read.ValueAccess.put;
+import static dev.skein.cli.compose.read.ValueAccess.text;
 
-import dev.skein.cli.compose.model.Place;
 import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.SourceLocation;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.model.Value.Mapping;
 import java.nio.file.Path;
@@ -16,12 +16,12 @@ import org.jspecify.annotations.Nullable;
 /// The rules for single records of a file that [ComposeSchema] can't state.
 ///
 /// @param directory the base of relative paths
-record RecordRules(Reading reading, Path directory, Map<String, String> variables) {
+record RecordRules(LoadContext reading, Path directory, Map<String, String> variables) {
   /// Says in a printed file that a bind's absolute source was written as a relative path.
   static final String PRINTED_RELATIVE = "x-relative";
 
   /// Reports a key that the record does not have.
-  void unknown(String name, Type type, String key, Place place) {
+  void unknown(String name, SchemaType type, String key, SourceLocation place) {
     var otherwise = "remove it, or begin it with x-";
     if (type.name().equals("file")) {
       otherwise = "a service belongs below \"services:\", and an extension begins with x-";
@@ -45,7 +45,7 @@ record RecordRules(Reading reading, Path directory, Map<String, String> variable
   }
 
   /// Applies the rules that concern several keys of a record.
-  @Nullable Value finished(Mapping record, Type type, String key) {
+  @Nullable Value finished(Mapping record, SchemaType type, String key) {
     try {
       switch (type.name()) {
         case "mount" -> finishMount(record, key);
@@ -57,7 +57,7 @@ record RecordRules(Reading reading, Path directory, Map<String, String> variable
         case "build" -> {
           // It stays relative, but must be a path.
           if (!text(record, "dockerfile").isEmpty()) {
-            var _ = Scalars.path(text(record, "dockerfile"), directory, variables);
+            var _ = ScalarRules.path(text(record, "dockerfile"), directory, variables);
           }
         }
         case "network", "volume", "secret", "config" -> finishResource(record);
@@ -76,7 +76,7 @@ record RecordRules(Reading reading, Path directory, Map<String, String> variable
     }
     var target = text(mount, "target");
     if (target.startsWith("/")) {
-      put(mount, "target", Scalars.cleaned(target));
+      put(mount, "target", ScalarRules.cleaned(target));
     }
     var source = text(mount, "source");
     var printedRelative = mount.entries().remove(PRINTED_RELATIVE);
@@ -87,9 +87,9 @@ record RecordRules(Reading reading, Path directory, Map<String, String> variable
     if (source.isEmpty()) {
       throw new IllegalArgumentException("a bind needs a source: write its path");
     }
-    put(mount, "source", Scalars.path(source, directory, variables));
+    put(mount, "source", ScalarRules.path(source, directory, variables));
     // A home directory is no part of the project, and may hold credentials: it is not shipped.
-    var inProject = !Scalars.isAbsolute(source) && !source.matches("~(/.*)?");
+    var inProject = !ScalarRules.isAbsolute(source) && !source.matches("~(/.*)?");
     if (inProject || (source.startsWith("/") && text(printedRelative).equals("true"))) {
       put(mount, Project.RELATIVE, "true");
     }
@@ -107,7 +107,7 @@ record RecordRules(Reading reading, Path directory, Map<String, String> variable
     var options = child(resource, "driver_opts");
     var device = text(options, "device");
     if (options != null && text(options, "o").equals("bind") && device.matches("[.~].*")) {
-      put(options, "device", Scalars.path(device, directory, variables));
+      put(options, "device", ScalarRules.path(device, directory, variables));
     }
   }
 }

@@ -1,15 +1,15 @@
 package dev.skein.cli.compose.read;
 
-import static dev.skein.cli.compose.read.Values.put;
-import static dev.skein.cli.compose.read.Values.text;
-import static dev.skein.cli.compose.read.Values.texts;
+import static dev.skein.cli.compose.read.ValueAccess.put;
+import static dev.skein.cli.compose.read.ValueAccess.text;
+import static dev.skein.cli.compose.read.ValueAccess.texts;
 
-import dev.skein.cli.compose.model.Place;
+import dev.skein.cli.compose.model.SourceLocation;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.model.Value.Mapping;
 import dev.skein.cli.compose.model.Value.Scalar;
 import dev.skein.cli.compose.model.Value.Sequence;
-import dev.skein.cli.compose.read.Type.Kind;
+import dev.skein.cli.compose.read.SchemaType.Kind;
 import dev.skein.cli.value.PublishedPort;
 import dev.skein.model.LetterCase;
 import dev.skein.model.NumericAddress;
@@ -30,7 +30,7 @@ public final class ShortForms {
   private ShortForms() {}
 
   /// Whether a map may be written as a list of `NAME` or `NAME=value`.
-  static boolean isListed(Type type) {
+  static boolean isListed(SchemaType type) {
     return switch (type.name()) {
       case "pairs", "variables", "ssh", "contexts", "dependencies", "attachments", "uses" -> true;
       default -> false;
@@ -38,12 +38,12 @@ public final class ShortForms {
   }
 
   /// Whether a list of one item may be written as that item.
-  static boolean isSingle(Type type) {
+  static boolean isSingle(SchemaType type) {
     return List.of("texts", "paths", "env_files").contains(type.name());
   }
 
   /// The key of a record that a single text stands for; null if there is none.
-  static @Nullable String mainKey(Type type) {
+  static @Nullable String mainKey(SchemaType type) {
     return switch (type.name()) {
       case "build" -> "context";
       case "grant" -> "source";
@@ -56,18 +56,18 @@ public final class ShortForms {
   /// The long form of a text; null if the type has no syntax of its own. For a port, a list.
   ///
   /// @throws IllegalArgumentException if the text is malformed
-  static @Nullable Value expanded(Type type, String text, Place place) {
+  static @Nullable Value expanded(SchemaType type, String text, SourceLocation place) {
     return switch (type.name()) {
       case "command" -> texts(place, words(text));
       case "test" -> texts(place, List.of("CMD-SHELL", text));
       case "port" -> ports(text.strip(), place);
       case "mount" -> mount(text, place);
       case "device" -> device(text, place);
-      case "ulimit" -> new Scalar(place, Scalars.checked(type.child("soft"), text));
-      case "external" -> new Scalar(place, Scalars.checked(Type.of(Kind.BOOLEAN), text));
+      case "ulimit" -> new Scalar(place, ScalarRules.checked(type.child("soft"), text));
+      case "external" -> new Scalar(place, ScalarRules.checked(SchemaType.of(Kind.BOOLEAN), text));
       case "gpus" ->
           text.equals("all")
-              ? new Sequence(place, List.of(Values.mapping(place, "count", "-1")))
+              ? new Sequence(place, List.of(ValueAccess.mapping(place, "count", "-1")))
               : null;
       default -> null;
     };
@@ -110,7 +110,7 @@ public final class ShortForms {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
   }
 
-  private static Sequence ports(String text, Place place) {
+  private static Sequence ports(String text, SourceLocation place) {
     var slash = text.split("/", -1);
     var protocol = slash.length == 1 ? "tcp" : LetterCase.lower(slash[1]);
     if (slash.length > 2 || !List.of("tcp", "udp", "sctp").contains(protocol)) {
@@ -132,7 +132,8 @@ public final class ShortForms {
     }
     var ports = new ArrayList<Value>();
     for (var i = 0; i < count; i++) {
-      var port = Values.mapping(place, "mode", "ingress", "host_ip", address, "protocol", protocol);
+      var port =
+          ValueAccess.mapping(place, "mode", "ingress", "host_ip", address, "protocol", protocol);
       put(port, "target", Integer.toString(targets[0] + i));
       if (!published.isEmpty()) {
         var choice = count == 1 && from[1] > from[0] ? "-" + from[1] : "";
@@ -169,7 +170,7 @@ public final class ShortForms {
   }
 
   /// The entries `HOST=ADDRESS` for `HOST:ADDRESS` or `HOST=ADDRESS,ADDRESS`.
-  static Sequence hosts(String text, Place place) {
+  static Sequence hosts(String text, SourceLocation place) {
     var parts = text.split(text.contains("=") ? "=" : ":", 2);
     if (parts.length < 2 || parts[0].isEmpty() || parts[0].length() > 253) {
       throw new IllegalArgumentException("write HOST=ADDRESS");
@@ -181,7 +182,7 @@ public final class ShortForms {
     return texts(place, hosts);
   }
 
-  private static Mapping mount(String text, Place place) {
+  private static Mapping mount(String text, SourceLocation place) {
     var parts = new ArrayList<>(List.of(text.split(":", -1)));
     if (parts.size() > 2 && parts.getFirst().length() == 1 && parts.get(2).startsWith("/")) {
       // A drive of Windows, as in C:\data:/data
@@ -191,11 +192,12 @@ public final class ShortForms {
       throw new IllegalArgumentException("write [SOURCE:]TARGET[:ro], such as ./site:/srv:ro");
     }
     var source = parts.size() == 1 ? "" : parts.removeFirst();
-    var isBind = source.startsWith(".") || source.startsWith("~") || Scalars.isAbsolute(source);
+    var isBind = source.startsWith(".") || source.startsWith("~") || ScalarRules.isAbsolute(source);
     var type = isBind ? "bind" : "volume";
-    var mount = Values.mapping(place, "type", type, "source", source, "target", parts.getFirst());
-    var bind = Values.mapping(place);
-    var volume = Values.mapping(place);
+    var mount =
+        ValueAccess.mapping(place, "type", type, "source", source, "target", parts.getFirst());
+    var bind = ValueAccess.mapping(place);
+    var volume = ValueAccess.mapping(place);
     for (var option : parts.size() == 1 ? List.<String>of() : List.of(parts.get(1).split(","))) {
       switch (option.strip()) {
         case "ro" -> put(mount, "read_only", "true");
@@ -216,14 +218,14 @@ public final class ShortForms {
     return mount;
   }
 
-  private static Mapping device(String text, Place place) {
+  private static Mapping device(String text, SourceLocation place) {
     var parts = List.of(text.split(":", -1));
     if (parts.size() > 3 || parts.getFirst().isEmpty()) {
       throw new IllegalArgumentException("write SOURCE[:TARGET[:PERMISSIONS]]");
     }
     var target = parts.size() == 1 || parts.get(1).isEmpty() ? parts.getFirst() : parts.get(1);
     var permissions = parts.size() == 3 ? parts.getLast() : "rwm";
-    return Values.mapping(
+    return ValueAccess.mapping(
         place, "source", parts.getFirst(), "target", target, "permissions", permissions);
   }
 }

@@ -2,7 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
@@ -18,14 +18,14 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /// A project, converted to the stack `shop`.
-record Converted(Conversion conversion, List<String> errors, List<String> warnings) {
+record Converted(ConvertedStack conversion, List<String> errors, List<String> warnings) {
   static Converted of(Path directory, String yaml) throws IOException {
     return of(read(directory, yaml));
   }
 
   static Converted of(Project project) {
-    var problems = new Problems();
-    var conversion = Conversion.of(project, problems);
+    var problems = new Diagnostics();
+    var conversion = ConvertedStack.of(project, problems);
     return new Converted(
         conversion,
         problems.errors(),
@@ -34,7 +34,7 @@ record Converted(Conversion conversion, List<String> errors, List<String> warnin
 
   static Project read(Path directory, String yaml) throws IOException {
     Files.writeString(directory.resolve("compose.yaml"), yaml + "\nname: shop\n");
-    var problems = new Problems();
+    var problems = new Diagnostics();
     var project =
         ComposeFiles.load(
             ComposeOptions.in(directory, Map.of("TOKEN", "hush", "HOME", "/home/me")), problems);

@@ -2,7 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.model.RouteText;
@@ -86,7 +86,7 @@ class RouteKeysTest {
     Files.writeString(
         directory.resolve("compose.yaml"),
         "services:\n a:\n  image: a\n  x-skein:\n   routes: ['a.test:80,basic-auth=users']");
-    var problems = new Problems();
+    var problems = new Diagnostics();
     var _ = ComposeFiles.load(ComposeOptions.in(directory, Map.of()), problems);
     assertThat(problems.errors())
         .singleElement()

@@ -269,7 +269,7 @@ class ComposeFilesTest extends ProjectFolder {
     }
     write("compose.yaml", "include: [0.yml]");
     assertThat(errors()).containsExactly("31.yml:1: include: is nested deeper than 32 files");
-    write("compose.yaml", "include: [" + ".env, ".repeat(Reading.FILES_MAX) + "]");
+    write("compose.yaml", "include: [" + ".env, ".repeat(LoadContext.FILES_MAX) + "]");
     assertThat(errors()).singleElement().asString().contains("more than 1000 files");
   }
 }

@@ -92,8 +92,8 @@ class ComposeValuesTest extends ProjectFolder {
   @Test
   void onlyBindsThatAreWrittenRelativelyAreMarked() throws IOException {
     web("volumes: [.:/a, ~:/b, {type: bind, source: c, target: /c}, /d:/d]");
-    assertThat(Values.items(Values.child(valid().root(), "services", "web", "volumes")))
-        .map(mount -> Values.text(mount, Project.RELATIVE))
+    assertThat(ValueAccess.items(ValueAccess.child(valid().root(), "services", "web", "volumes")))
+        .map(mount -> ValueAccess.text(mount, Project.RELATIVE))
         .containsExactly("true", "", "true", "");
   }
 
@@ -117,9 +117,10 @@ class ComposeValuesTest extends ProjectFolder {
         environment: {OWN: service}
         env_file: [a.env, {path: raw.env, format: raw}, {path: none, required: false}]
         """);
-    var all = Values.entries(Values.child(valid().root(), "services", "web", "environment"));
+    var all =
+        ValueAccess.entries(ValueAccess.child(valid().root(), "services", "web", "environment"));
     assertThat(all.entrySet())
-        .map(entry -> entry.getKey() + "=" + Values.text(entry.getValue()))
+        .map(entry -> entry.getKey() + "=" + ValueAccess.text(entry.getValue()))
         .containsExactly(
             "A=one",
             "B=one\t$A \"x\"\ny",
@@ -171,9 +172,10 @@ class ComposeValuesTest extends ProjectFolder {
             "compose.yaml:13: services.web.env_file: @/none.env: no such file",
             "compose.yaml:15: services.web.tty: is on line 14 already: keep one of the two");
     assertThat(
-            Values.items(
-                Values.child(Objects.requireNonNull(load()).root(), "services", "web", "ports")))
-        .map(port -> Values.text(port, "target"))
+            ValueAccess.items(
+                ValueAccess.child(
+                    Objects.requireNonNull(load()).root(), "services", "web", "ports")))
+        .map(port -> ValueAccess.text(port, "target"))
         .containsExactly("81");
   }
 

@@ -2,7 +2,7 @@ package dev.skein.cli.compose.read;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
@@ -26,7 +26,7 @@ abstract class ProjectFolder {
   String name = "";
   String workingDirectory = "";
   boolean skipInterpolation;
-  Problems problems = new Problems();
+  Diagnostics problems = new Diagnostics();
   @TempDir Path temporary;
 
   Path folder() {
@@ -44,7 +44,7 @@ abstract class ProjectFolder {
   }
 
   @Nullable Project load() {
-    problems = new Problems();
+    problems = new Diagnostics();
     var here = folder().resolve(workingDirectory);
     return ComposeFiles.load(
         new ComposeOptions(

@@ -15,7 +15,7 @@ public final class SchemaKeys {
     return keys;
   }
 
-  private static void collect(Type type, String prefix, List<String> keys) {
+  private static void collect(SchemaType type, String prefix, List<String> keys) {
     if (type.element() != null) {
       collect(type.item(), prefix + "*.", keys);
     }

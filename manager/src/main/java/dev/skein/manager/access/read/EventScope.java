@@ -1,6 +1,6 @@
 package dev.skein.manager.access.read;
 
-import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.Event;
 import dev.skein.state.Kinds;
 import java.util.Set;

@@ -5,7 +5,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
 import dev.skein.host.log.Scrubber;
-import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.state.Kinds;
 import java.util.HashSet;
 import java.util.List;

@@ -3,9 +3,9 @@ package dev.skein.manager.access.write;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_HOST;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_IMAGE;
 
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;

@@ -2,9 +2,9 @@ package dev.skein.manager.access.write;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;

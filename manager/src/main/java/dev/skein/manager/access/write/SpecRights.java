@@ -8,9 +8,9 @@ import static dev.skein.proto.v1.ShareKind.SHARE_KIND_SECRET;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_VOLUME;
 
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.FileReference;

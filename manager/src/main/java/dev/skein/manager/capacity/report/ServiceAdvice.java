@@ -1,9 +1,9 @@
 package dev.skein.manager.capacity.report;
 
 import dev.skein.manager.capacity.usage.UsageSummary;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.MeasuredDemand;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Node;

@@ -1,10 +1,10 @@
 package dev.skein.manager.capacity.usage;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Measure;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.UsageCopies;

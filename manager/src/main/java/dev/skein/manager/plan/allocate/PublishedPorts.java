@@ -1,9 +1,9 @@
 package dev.skein.manager.plan.allocate;
 
 import dev.skein.manager.fact.Endpoints;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.PortConfig;

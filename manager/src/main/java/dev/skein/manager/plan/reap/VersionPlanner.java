@@ -1,9 +1,9 @@
 package dev.skein.manager.plan.reap;
 
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.FileReference;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Change;

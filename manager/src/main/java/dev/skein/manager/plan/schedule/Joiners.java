@@ -2,7 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.SharedNamespaces;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.HealthState;

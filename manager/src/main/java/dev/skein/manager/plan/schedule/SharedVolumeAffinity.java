@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.NodePaths;

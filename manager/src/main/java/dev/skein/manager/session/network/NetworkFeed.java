@@ -1,8 +1,8 @@
 package dev.skein.manager.session.network;
 
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.session.network.NetworkMembers.MemberKey;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.admission;
 
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;

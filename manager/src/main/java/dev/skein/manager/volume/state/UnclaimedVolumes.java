@@ -2,7 +2,7 @@ package dev.skein.manager.volume.state;
 
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator.Home;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Mode;

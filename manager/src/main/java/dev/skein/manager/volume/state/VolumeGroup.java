@@ -1,7 +1,7 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskTemplates;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.NodePaths;
 import dev.skein.model.TaskStates;

@@ -3,8 +3,8 @@ package dev.skein.manager.access.read;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.query.Lookup;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.Principal;

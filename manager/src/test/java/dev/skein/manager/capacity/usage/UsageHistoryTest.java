@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Features;
 import dev.skein.model.Measure;
 import dev.skein.proto.v1.NodeStats;

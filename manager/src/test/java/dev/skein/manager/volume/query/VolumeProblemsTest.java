@@ -6,10 +6,10 @@ import static java.time.Duration.ofMinutes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.dashboard.ViewFixture;
-import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;

@@ -1,0 +1,76 @@
+package dev.skein.cli.compose.convert;
+
+import dev.skein.cli.compose.model.Diagnostics;
+import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.image.BindImage;
+import dev.skein.cli.image.BuildSpec;
+import dev.skein.manager.admission.SpecCheck;
+import dev.skein.proto.v1.BindReport;
+import dev.skein.proto.v1.StackContent;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/// A project as a stack.
+///
+/// @param content names a built image by its [BuildSpec]'s first tag, and shipped files by their
+///     [BindImage]'s tag
+/// @param pullPeriods how long services keep the digest of a tag, by their full names
+public record ConvertedStack(
+    StackContent content,
+    List<BuildSpec> builds,
+    List<BindImage> shipments,
+    Map<String, Duration> pullPeriods) {
+  /// The label by which both clients find the objects of a stack.
+  public static final String STACK_LABEL = "com.docker.stack.namespace";
+
+  /// The label with a service's image as the file names it.
+  public static final String IMAGE_LABEL = "com.docker.stack.image";
+
+  /// Stands between a service's name and the number of a step of its `pre_start`.
+  public static final String HOOK = "-pre-";
+
+  /// Converts a project to the stack of its name. The result is incomplete if `problems` then has
+  /// errors.
+  public static ConvertedStack of(Project project, Diagnostics problems) {
+    return of(project, problems, BindReport.getDefaultInstance());
+  }
+
+  /// The same for a cluster that may have volumes of the project's relative binds.
+  public static ConvertedStack of(Project project, Diagnostics problems, BindReport cluster) {
+    var root = Setting.root(project, problems);
+    // Checked first, because some rules compare each service with all others.
+    var services = root.get("services");
+    if (services.entries().size() > SpecCheck.STACK_SERVICES) {
+      services.error(
+          "a stack has at most " + SpecCheck.STACK_SERVICES + " services: split the project");
+      return new ConvertedStack(StackContent.getDefaultInstance(), List.of(), List.of(), Map.of());
+    }
+    return new ProjectConverter(new StackNamespace(project), root, cluster).convert();
+  }
+
+  public static boolean hasRelativeBinds(Project project) {
+    return !RelativeBinds.of(Setting.root(project, new Diagnostics())).isEmpty();
+  }
+
+  /// How the name of the image or volume for a path of the project ends.
+  public static String shippedName(String relative) {
+    return RelativeBinds.name(relative);
+  }
+
+  /// The name in the cluster of a service of the file. Such names have no dots.
+  public static String serviceName(String stack, String service) {
+    return stack + "_" + service.replace('.', '-');
+  }
+
+  /// The full names of the jobs of a service's `pre_start`, and of the service itself.
+  public List<String> withHooks(String service) {
+    var own = Pattern.quote(service) + "(" + HOOK + "[0-9]+)?";
+    return content.getServicesList().stream()
+        .map(each -> each.getSpec().getName())
+        .filter(name -> name.matches(own))
+        .toList();
+  }
+}

@@ -1,0 +1,209 @@
+package dev.skein.cli.compose.convert;
+
+import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.option.ContainerTypes;
+import dev.skein.manager.admission.SpecCheck;
+import dev.skein.model.ComposeOnly;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.BindReport;
+import dev.skein.proto.v1.Dependency;
+import dev.skein.proto.v1.DependencyCondition;
+import dev.skein.proto.v1.GlobalJob;
+import dev.skein.proto.v1.Healthcheck;
+import dev.skein.proto.v1.ReplicatedJob;
+import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.ServiceMode;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StackContent;
+import dev.skein.proto.v1.StackService;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/// Assembles the services of a stack from the parts that map their keys.
+final class ProjectConverter {
+  private final StackNamespace namespace;
+
+  private final Setting root;
+  private final StackBuilds images;
+  private final StackNetworks networks;
+  private final StackFiles secrets;
+  private final StackFiles configs;
+  private final RelativeBinds binds;
+  private final StackMounts mounts;
+  private final ServiceLinks links;
+
+  ProjectConverter(StackNamespace namespace, Setting root, BindReport cluster) {
+    this.namespace = namespace;
+    this.root = root;
+    images = new StackBuilds(namespace, root);
+    networks = new StackNetworks(namespace, root.get("networks"));
+    secrets = new StackFiles(namespace, root.get("secrets"), SpecCheck.SECRET_BYTES);
+    configs = new StackFiles(namespace, root.get("configs"), SpecCheck.CONFIG_BYTES);
+    binds = new RelativeBinds(namespace, root, cluster);
+    mounts = new StackMounts(namespace, root, binds);
+    links = new ServiceLinks(namespace.stack(), root.get("services"));
+  }
+
+  ConvertedStack convert() {
+    UnmappedKeys.report(root);
+    var specs = new LinkedHashMap<String, ServiceSpec.Builder>();
+    root.get("services").entries().forEach(service -> specs.put(service.name(), spec(service)));
+    links.addOwners(specs);
+    links.addAliases(specs);
+    var content = StackContent.newBuilder();
+    var names = new HashSet<String>();
+    var periods = new HashMap<String, Duration>();
+    specs.forEach(
+        (key, spec) -> {
+          var service = root.get("services").get(key);
+          for (var each : withHooks(service, spec.build())) {
+            if (!names.add(each.getSpec().getName())) {
+              service.error(
+                  "two services would be named " + each.getSpec().getName() + ": rename one");
+            }
+            // The managers' rules find only the first mistake, which may have been reported.
+            if (!service.hasErrors()) {
+              SpecCheck.problem(each.getSpec()).ifPresent(service::error);
+            }
+            content.addServices(each);
+            StackBuilds.pullPeriod(service)
+                .ifPresent(period -> periods.put(each.getSpec().getName(), period));
+          }
+        });
+    binds.report();
+    mounts.warnOfSharedVolumes(
+        content.getServicesList().stream().map(StackService::getSpec).toList());
+    content
+        .addAllNetworks(networks.specs())
+        .addAllSecrets(secrets.specs())
+        .addAllConfigs(configs.specs());
+    return new ConvertedStack(content.build(), images.builds(), binds.shipments(), periods);
+  }
+
+  private ServiceSpec.Builder spec(Setting service) {
+    var runtime = SkeinKeys.runtime(service);
+    var image = images.written(service);
+    if (image.isEmpty() && !runtime.hasImage()) {
+      image = runtime.placeholderImage();
+    }
+    var spec =
+        ServiceSpec.newBuilder()
+            .setName(ConvertedStack.serviceName(namespace.stack(), service.name()))
+            .putAllLabels(namespace.labels(service.get("deploy").get("labels").pairs()))
+            .putLabels(ConvertedStack.IMAGE_LABEL, image);
+    ContainerKeys.map(service, spec);
+    var container =
+        spec.getTaskTemplateBuilder()
+            .getContainerSpecBuilder()
+            .setImage(images.resolve(image))
+            .putAllLabels(namespace.labels(service.get("labels").pairs()));
+    for (var secret : secrets.references(service)) {
+      container.addSecretsBuilder().setSecretName(secret.name()).setFile(secret.file());
+    }
+    for (var config : configs.references(service)) {
+      container.addConfigsBuilder().setConfigName(config.name()).setFile(config.file());
+    }
+    if (!runtime.hasImage()) {
+      // A process has no image whose variable a bare name could unset.
+      var variables = container.getEnvList().stream().filter(each -> each.contains("=")).toList();
+      container.clearEnv().addAllEnv(variables);
+    }
+    if (runtime != RuntimeKind.DEFAULT) {
+      spec.getTaskTemplateBuilder().setRuntime(runtime.id());
+    }
+    var job = links.isAwaited(service) || service.get(SkeinKeys.KEY).get("schedule").isSet();
+    DeployKeys.map(service, job, root.get("services"), spec);
+    networks.map(service, spec);
+    mounts.map(service, spec);
+    if (runtime == RuntimeKind.VM) {
+      new VmKeys(mounts).map(service, spec);
+    }
+    new VmKeys(mounts).mapRoot(service.get(SkeinKeys.KEY), spec.getTaskTemplateBuilder());
+    SkeinKeys.map(service, spec);
+    spec.addAllRoutes(RouteKeys.map(service, secrets));
+    var own = composeOnly(service);
+    return own.isEmpty() ? spec : spec.putLabels(ComposeOnly.LABEL, String.join(":", own));
+  }
+
+  /// What Docker's client would drop from the service, and the managers can't know to keep.
+  private static List<String> composeOnly(Setting service) {
+    var parts = new ArrayList<String>();
+    for (var key : List.of(ComposeOnly.SECURITY, ComposeOnly.NETWORK)) {
+      if (service.get(key).isSet()) {
+        parts.add(key);
+      }
+    }
+    if (service.get(SkeinKeys.KEY).has("health_http")
+        || service.get(SkeinKeys.KEY).has("health_tcp")) {
+      parts.add(ComposeOnly.HEALTH);
+    }
+    service.get("tmpfs").texts().forEach(tmpfs -> parts.add(tmpfs.split(":", 2)[0]));
+    return parts;
+  }
+
+  /// A job for each step of `pre_start`, and then the service. Each waits for the one before.
+  private List<StackService> withHooks(Setting service, ServiceSpec spec) {
+    var all = new ArrayList<StackService>();
+    var dependencies = links.dependencies(service);
+    var before = new ArrayList<>(dependencies);
+    for (var hook : service.get("pre_start").items()) {
+      var job = hook(hook, spec, spec.getName() + ConvertedStack.HOOK + (all.size() + 1));
+      all.add(StackService.newBuilder().setSpec(job).addAllDependsOn(before).build());
+      before = new ArrayList<>(dependencies);
+      before.add(
+          Dependency.newBuilder()
+              .setService(job.getName())
+              .setCondition(DependencyCondition.DEPENDENCY_CONDITION_COMPLETED)
+              .build());
+    }
+    all.add(StackService.newBuilder().setSpec(spec).addAllDependsOn(before).build());
+    return all;
+  }
+
+  /// A step has the service's files, variables and networks, but none of its names, labels or
+  /// ports.
+  private ServiceSpec hook(Setting hook, ServiceSpec service, String name) {
+    var task = service.getTaskTemplate().toBuilder().clearRestartPolicy();
+    task.getRestartPolicyBuilder().setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    task.getNetworksBuilderList()
+        .forEach(network -> network.clearAliases().clearIpv4Address().clearIpv6Address());
+    var container = task.getContainerSpecBuilder();
+    var written =
+        hook.get("image").textOr(service.getLabelsOrDefault(ConvertedStack.IMAGE_LABEL, ""));
+    var image = images.resolve(written);
+    container
+        .setUser(
+            hook.get("user").textOr(image.equals(container.getImage()) ? container.getUser() : ""))
+        .setImage(image)
+        .setDir(hook.get("working_dir").textOr(container.getDir()))
+        .setPrivileged(hook.get("privileged").isTrue())
+        .clearCommand()
+        .clearArgs()
+        .addAllArgs(hook.get("command").texts())
+        .addAllEnv(ContainerTypes.environment(hook.get("environment")))
+        .clearHostname()
+        .clearLabels()
+        .putAllLabels(namespace.labels(Map.of()))
+        .setHealthcheck(Healthcheck.newBuilder().addTest("NONE"));
+    var mode = ServiceMode.newBuilder();
+    if (hook.get("per_replica").isTrue()) {
+      // Replicas may come to any node that the constraints allow.
+      mode.setGlobalJob(GlobalJob.getDefaultInstance());
+      task.getPlacementBuilder().clearMaxReplicas();
+    } else {
+      mode.setReplicatedJob(ReplicatedJob.getDefaultInstance());
+    }
+    return ServiceSpec.newBuilder()
+        .setName(name)
+        .putAllLabels(namespace.labels(Map.of(ConvertedStack.IMAGE_LABEL, written)))
+        .setTaskTemplate(task)
+        .setMode(mode)
+        .putAllShippedFrom(service.getShippedFromMap())
+        .build();
+  }
+}

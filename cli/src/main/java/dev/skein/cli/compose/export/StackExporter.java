@@ -1,0 +1,268 @@
+package dev.skein.cli.compose.export;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.gson.JsonElement;
+import dev.skein.api.json.ProtoJson;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.compose.model.UnreadFields;
+import dev.skein.cli.compose.model.YamlMapping;
+import dev.skein.cli.compose.read.ProjectPrinter;
+import dev.skein.cli.option.NameOrder;
+import dev.skein.cli.option.ServiceOptions;
+import dev.skein.cli.value.TemplateRuntime;
+import dev.skein.model.Defaults;
+import dev.skein.model.LetterCase;
+import dev.skein.model.RouteText;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Dependency;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.StackService;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/// Writes one stack as a Compose file.
+public final class StackExporter {
+
+  private static final Pattern STEP =
+      Pattern.compile("(.*)" + ConvertedStack.HOOK + "([0-9]{1,9})");
+
+  /// The keys that precede a service's labels.
+  private static final NameOrder CONTAINER_KEYS =
+      NameOrder.of(
+          """
+          image entrypoint command environment hostname working_dir user group_add stop_signal
+          stop_grace_period init tty stdin_open read_only privileged pid shm_size oom_score_adj
+          sysctls dns dns_search dns_opt extra_hosts cap_add cap_drop security_opt ulimits devices
+          * healthcheck
+          """);
+
+  private static final NameOrder OWN_KEYS =
+      NameOrder.of(
+          """
+          runtime vm system keep_disk health_http health_tcp ports aliases autoscale backup budget
+          canary placement_strategy progress_deadline restart_backoff rollback_progress_deadline
+          schedule volume_roaming * routes
+          """);
+
+  private final String stack;
+  private final List<String> warnings = new ArrayList<>();
+  private final TopLevelResources declared;
+
+  /// The specs of the services by their names.
+  private final Map<String, UnreadFields> specs = new TreeMap<>();
+
+  /// @param client leads to a manager of Skein or of Docker Swarm
+  /// @param services the stack's, as the API lists them
+  public StackExporter(String stack, EngineClient client, List<JsonElement> services) {
+    this.stack = stack;
+    declared = new TopLevelResources(stack, client, warnings);
+    for (var service : services) {
+      var spec = new UnreadFields(service.getAsJsonObject()).at("Spec");
+      specs.put(spec.text("Name"), spec);
+    }
+  }
+
+  /// What the file does not say, once it is written.
+  public List<String> warnings() {
+    return warnings.stream().distinct().toList();
+  }
+
+  /// The file. Call it once.
+  ///
+  /// @param order the services' names and dependencies, as far as they are known
+  public String yaml(List<StackService> order) throws IOException {
+    var steps = takeSteps();
+    var keys = new LinkedHashMap<String, String>();
+    specs.forEach((name, spec) -> keys.put(name, key(name, spec)));
+    var services = new YamlMapping();
+    for (var each : keys.entrySet()) {
+      var name = each.getKey();
+      var spec = requireNonNull(specs.get(name));
+      var hooks =
+          steps.getOrDefault(name, Map.of()).values().stream()
+              .map(step -> ContainerFields.step(step, spec))
+              .toList();
+      var service = service(each.getValue(), spec, keys).put("pre_start", hooks);
+      for (var known : order) {
+        if (known.getSpec().getName().equals(name)) {
+          service.put("depends_on", dependencies(known.getDependsOnList(), keys));
+        }
+      }
+      if (service.json().has("depends_on") && !service.json().has("deploy")) {
+        // Such a service could otherwise be taken for one that runs once.
+        service.put("restart", "always");
+      }
+      services.set(each.getValue(), service);
+      declared.warnOfLeftovers("service " + name, spec);
+    }
+    var file = new YamlMapping();
+    if (stack.matches("[a-z0-9][a-z0-9_-]*")) {
+      file.put("name", stack);
+    } else {
+      warnings.add(
+          "a project can't be named %1$s: deploy it with `skein stack deploy %1$s`"
+              .formatted(stack));
+    }
+    declared.addTo(file.set("services", services));
+    return ProjectPrinter.yaml(file.json());
+  }
+
+  /// Removes the jobs of `pre_start` from the services. They have no alias of their own.
+  private Map<String, Map<Integer, UnreadFields>> takeSteps() {
+    var steps = new TreeMap<String, Map<Integer, UnreadFields>>();
+    for (var each : new TreeMap<>(specs).entrySet()) {
+      var name = STEP.matcher(each.getKey());
+      var mode = each.getValue().at("Mode");
+      if (name.matches()
+          && specs.containsKey(name.group(1))
+          && (mode.has("ReplicatedJob") || mode.has("GlobalJob"))
+          && aliases(each.getValue()).isEmpty()) {
+        steps
+            .computeIfAbsent(name.group(1), _ -> new TreeMap<>())
+            .put(Integer.valueOf(name.group(2)), each.getValue());
+        specs.remove(each.getKey());
+      }
+    }
+    return steps;
+  }
+
+  private static List<String> aliases(UnreadFields spec) {
+    return spec.at("TaskTemplate").each("Networks").stream()
+        .flatMap(network -> network.copy().texts("Aliases").stream())
+        .toList();
+  }
+
+  /// Only its alias keeps the dots of a service's key.
+  private String key(String name, UnreadFields spec) {
+    if (!name.startsWith(stack + "_")) {
+      warnings.add(
+          "service %s lacks the stack's prefix, so the file deploys another".formatted(name));
+      return name;
+    }
+    return aliases(spec).reversed().stream()
+        .filter(alias -> ConvertedStack.serviceName(stack, alias).equals(name))
+        .findFirst()
+        .orElse(declared.shortName(name));
+  }
+
+  private YamlMapping service(String key, UnreadFields spec, Map<String, String> keys)
+      throws IOException {
+    var task = spec.at("TaskTemplate");
+    var container = task.at("ContainerSpec");
+    var service = options(spec);
+    var own = service.remove("x-skein");
+    var logging = service.remove("logging");
+    var deploy = service.remove("deploy");
+    var image = container.text("Image");
+    var implied = task.has("VM") ? RuntimeKind.VM : RuntimeKind.DEFAULT;
+    var runtime = task.without("Runtime", implied.id()).text("Runtime");
+    // With the key `runtime`, a service is in no default network.
+    var byImage =
+        !task.each("Networks").isEmpty() && TemplateRuntime.ofImage(image).id().equals(runtime);
+    own.put("runtime", byImage ? "" : runtime);
+    service.put("image", own.json().has("runtime") ? "" : image);
+    if (task.has("VM")) {
+      own.set("vm", VmFields.addDisks(own.remove("vm"), task, declared));
+    }
+    for (var mount : container.each("Mounts")) {
+      if (mount.peek("Target").equals(Vms.KEPT_TARGET)) {
+        mount.take("Target");
+        mount.take("Type");
+        own.put("keep_disk", declared.volume(mount.text("Source"), mount.at("VolumeOptions")));
+      }
+    }
+    var test = ContainerFields.healthTest(container.at("Healthcheck"), own);
+    service.put("healthcheck", test.putAll(service.remove("healthcheck")));
+    service = sorted(service, CONTAINER_KEYS).put("labels", declared.labels(container));
+    NetworkFields.map(key, spec, service, own, declared);
+    var owners = container.at("NamespaceOwners");
+    for (var field : List.of("Network", "PID", "IPC")) {
+      var owner = owners.text(field);
+      if (!owner.isEmpty()) {
+        var name = field.equals("Network") ? "network_mode" : LetterCase.lower(field);
+        service.set(name, "service:" + keys.getOrDefault(owner, declared.shortName(owner)));
+      }
+    }
+    if (container.flag("IPCShareable") && !service.json().has("ipc")) {
+      service.put("ipc", "shareable");
+    }
+    MountFields.map(spec, service, declared);
+    service.put("secrets", declared.secrets(container)).put("configs", declared.configs(container));
+    var mode = DeployFields.mode(spec.at("Mode")).put("labels", declared.labels(spec));
+    return service
+        .put("platform", DeployFields.platform(task.at("Placement")))
+        .put("logging", logging)
+        .put("deploy", mode.putAll(deploy))
+        .put("x-skein", sorted(own.put("routes", routes(spec)), OWN_KEYS));
+  }
+
+  /// Returns the keys that have a row in [ServiceOptions].
+  private static YamlMapping options(UnreadFields spec) {
+    var task = spec.at("TaskTemplate");
+    var container = task.at("ContainerSpec").without("Isolation", "default");
+    // A deployment keeps this counter.
+    task.take("ForceUpdate");
+    // A virtual machine has longer to stop by default.
+    if (!task.has("VM")) {
+      container.without("StopGracePeriod", Defaults.STOP_GRACE_PERIOD.toNanos());
+    }
+    spec.at("RollbackConfig").without("FailureAction", "pause");
+    // With a health check, Skein's default is to roll back.
+    if (!container.at("Healthcheck").has("Test")) {
+      spec.at("UpdateConfig").without("FailureAction", "pause");
+    }
+    var service = new YamlMapping();
+    ServiceOptions.withComposeKey().forEach(option -> option.export(spec, service));
+    return service;
+  }
+
+  private static YamlMapping sorted(YamlMapping block, NameOrder order) {
+    var sorted = new YamlMapping();
+    for (var entry : order.sort(List.copyOf(block.json().entrySet()), Map.Entry::getKey)) {
+      sorted.json().add(entry.getKey(), entry.getValue());
+    }
+    return sorted;
+  }
+
+  /// Those that no label makes.
+  private List<String> routes(UnreadFields spec) {
+    var texts = new ArrayList<String>();
+    for (var each : spec.each("Routes")) {
+      var route = ProtoJson.fromAnswer(each.json(), Route.getDefaultInstance()).toBuilder();
+      if (!route.getFromLabel()) {
+        route.setCertificateSecret(declared.secret(route.getCertificateSecret()));
+        route.setBasicAuthSecret(declared.secret(route.getBasicAuthSecret()));
+        texts.add(RouteText.format(route.build()));
+      }
+    }
+    spec.take("Routes");
+    return texts;
+  }
+
+  private static YamlMapping dependencies(List<Dependency> all, Map<String, String> keys) {
+    var dependencies = new YamlMapping();
+    for (var dependency : all) {
+      var key = keys.get(dependency.getService());
+      if (key != null) {
+        var condition =
+            switch (dependency.getCondition()) {
+              case DEPENDENCY_CONDITION_HEALTHY -> "service_healthy";
+              case DEPENDENCY_CONDITION_COMPLETED -> "service_completed_successfully";
+              default -> "service_started";
+            };
+        var block =
+            new YamlMapping().put("condition", condition).put("restart", dependency.getRestart());
+        dependencies.set(key, dependency.getOptional() ? block.set("required", false) : block);
+      }
+    }
+    return dependencies;
+  }
+}

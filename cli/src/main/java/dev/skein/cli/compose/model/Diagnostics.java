@@ -1,0 +1,47 @@
+package dev.skein.cli.compose.model;
+
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/// Collects what is wrong with a project, so that the user sees all of it at once.
+public final class Diagnostics {
+  private final Set<String> errors = new LinkedHashSet<>();
+  private final Set<String> warnings = new LinkedHashSet<>();
+  private final List<String> notes = new ArrayList<>();
+
+  /// Records an error.
+  ///
+  /// @param key the path to the value, for example `services.web.ports[0]`; "" for none
+  /// @param message what is wrong, and what to write
+  public void error(SourceLocation place, String key, String message) {
+    errors.add(line(place, key, message));
+  }
+
+  /// As [#error], for something that does not stop a deployment.
+  public void warn(SourceLocation place, String key, String message) {
+    warnings.add(line(place, key, message));
+  }
+
+  /// Records what was made of the project, where the user may expect something else.
+  public void note(String message) {
+    notes.add(message);
+  }
+
+  private static String line(SourceLocation place, String key, String message) {
+    return place + ": " + (key.isEmpty() ? "" : key + ": ") + message;
+  }
+
+  public List<String> errors() {
+    return List.copyOf(errors);
+  }
+
+  public List<String> warnings() {
+    return List.copyOf(warnings);
+  }
+
+  public List<String> notes() {
+    return List.copyOf(notes);
+  }
+}

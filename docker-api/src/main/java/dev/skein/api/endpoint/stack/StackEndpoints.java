@@ -1,0 +1,145 @@
+package dev.skein.api.endpoint.stack;
+
+import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.endpoint.image.ProcessImage;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.AuditMode;
+import dev.skein.api.operation.Operation;
+import dev.skein.proto.v1.CreateRunRequest;
+import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.ListStacksRequest;
+import dev.skein.proto.v1.RenewRunRequest;
+import dev.skein.proto.v1.RollbackStackRequest;
+import dev.skein.proto.v1.RunStatus;
+import dev.skein.proto.v1.StackHistory;
+import dev.skein.proto.v1.StackList;
+import dev.skein.proto.v1.StackRequest;
+import dev.skein.proto.v1.StackStatus;
+import dev.skein.proto.v1.StopStartRequest;
+import dev.skein.proto.v1.StopStartResponse;
+import io.grpc.StatusException;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// `/skein/v1/stacks`: stacks with their revisions.
+public record StackEndpoints(ControlClient control) {
+  public List<Operation<?, ?>> operations() {
+    return Stream.concat(ofRevisions().stream(), ofTasks().stream()).toList();
+  }
+
+  private List<Operation<?, ?>> ofTasks() {
+    return List.of(
+        stopStart("POST /skein/v1/stacks/{name}/stop", "stack.stop"),
+        stopStart("POST /skein/v1/stacks/{name}/start", "stack.start"),
+        stopStart("POST /skein/v1/services/{id}/stop", "service.stop"),
+        stopStart("POST /skein/v1/services/{id}/start", "service.start"),
+        operation("POST /skein/v1/stacks/{name}/run", "stack.run", DEPLOY)
+            .takes(CreateRunRequest.class)
+            .answers(RunStatus.class, this::run),
+        operation("POST /skein/v1/runs/{id}/renew?start", "run.renew", DEPLOY)
+            .audited(AuditMode.NEVER)
+            .answers(RunStatus.class, this::renew));
+  }
+
+  private List<Operation<?, ?>> ofRevisions() {
+    return Operation.needNewLeader(
+        "has no stack objects: update skein on all managers, or use \"docker stack\"",
+        operation("GET /skein/v1/stacks", "stack.list", VIEW)
+            .answers(
+                StackList.class,
+                _ -> control.call().listStacks(ListStacksRequest.getDefaultInstance())),
+        operation("POST /skein/v1/stacks/{name}/deploy", "stack.deploy", DEPLOY)
+            .takes(DeployStackRequest.class)
+            .answers(DeployStackResponse.class, this::deploy),
+        operation("POST /skein/v1/stacks/{name}/rollback", "stack.rollback", DEPLOY)
+            .takes(RollbackStackRequest.class)
+            .answers(DeployStackResponse.class, this::rollback),
+        operation("GET /skein/v1/stacks/{name}/status?revision", "stack.status", VIEW)
+            .answers(StackStatus.class, this::status),
+        operation("GET /skein/v1/stacks/{name}/history", "stack.history", VIEW)
+            .answers(
+                StackHistory.class,
+                request -> control.call().getStackHistory(named(request).build())),
+        operation("DELETE /skein/v1/stacks/{name}", "stack.remove", DEPLOY)
+            .answers(
+                DeployStackResponse.class,
+                request -> indexed(request, control.call().removeStack(named(request).build()))));
+  }
+
+  private DeployStackResponse deploy(ApiRequest<DeployStackRequest> request)
+      throws StatusException {
+    var asked = request.body().toBuilder().setName(name(request, request.body().getName()));
+    for (var service : asked.getContentBuilder().getServicesBuilderList()) {
+      service.setSpec(ProcessImage.normalized(service.getSpec()));
+    }
+    return indexed(request, control.call().deployStack(asked.build()));
+  }
+
+  private DeployStackResponse rollback(ApiRequest<RollbackStackRequest> request)
+      throws StatusException {
+    var asked = request.body().toBuilder().setName(name(request, request.body().getName()));
+    return indexed(request, control.call().rollbackStack(asked.build()));
+  }
+
+  private Operation<?, ?> stopStart(String route, String name) {
+    return operation(route, name, DEPLOY)
+        .takes(StopStartRequest.class)
+        .answers(
+            StopStartResponse.class,
+            request -> {
+              var asked = request.body().toBuilder().setStart(name.endsWith(".start"));
+              if (name.startsWith("stack.")) {
+                asked.setStack(name(request, asked.getStack()));
+              } else {
+                asked.clearStack().clearServices().addServices(request.parameter("id"));
+              }
+              return control.call().stopStart(asked.build());
+            });
+  }
+
+  private RunStatus run(ApiRequest<CreateRunRequest> request) throws StatusException {
+    var asked = request.body().toBuilder();
+    var project = asked.getProjectBuilder().setName(name(request, asked.getProject().getName()));
+    if (project.hasContent()) {
+      project
+          .getContentBuilder()
+          .getServicesBuilderList()
+          .forEach(each -> each.setSpec(ProcessImage.normalized(each.getSpec())));
+    }
+    return control.call().createRun(asked.build());
+  }
+
+  private RunStatus renew(ApiRequest<?> request) throws StatusException {
+    var asked = RenewRunRequest.newBuilder().setId(request.parameter("id"));
+    return control.call().renewRun(asked.setStart(request.flag("start")).build());
+  }
+
+  private StackStatus status(ApiRequest<?> request) throws StatusException {
+    var revision = request.count("revision");
+    var asked = named(request).setRevision(revision == null ? 0 : revision);
+    return control.call().getStackStatus(asked.build());
+  }
+
+  private static StackRequest.Builder named(ApiRequest<?> request) {
+    return StackRequest.newBuilder().setName(request.parameter("name"));
+  }
+
+  private static String name(ApiRequest<?> request, String inBody) {
+    var name = request.parameter("name");
+    if (!inBody.isEmpty() && !inBody.equals(name)) {
+      throw badRequest("the path names the stack %s, and the body %s".formatted(name, inBody));
+    }
+    return name;
+  }
+
+  private static DeployStackResponse indexed(ApiRequest<?> request, DeployStackResponse answer) {
+    request.answerAt(answer.getIndex());
+    return answer;
+  }
+}

@@ -1,0 +1,328 @@
+package dev.skein.manager.stack;
+
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.reconcile.ReconcilePlanner;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.route.admission.RouteSecretRules;
+import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.vm.admission.DiskWarnings;
+import dev.skein.model.Defaults;
+import dev.skein.model.LabelRoutes;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackAction;
+import dev.skein.proto.v1.StackChange;
+import dev.skein.proto.v1.StackDefinition;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import dev.skein.state.Revisions;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.function.UnaryOperator;
+
+/// Takes all steps of a deployment at once on a copy of the state, to find its errors and to say
+/// what it changes.
+final class DeploymentDryRun {
+  private static final int TASKS_NAMED = 20;
+
+  private final TrialState scratch;
+  private final Stack stack;
+  private final String name;
+  private final StackRevision revision;
+  private final StackDefinition definition;
+  private final UnaryOperator<String> ids;
+  private final StackErrors problems;
+  private final DeployStackResponse.Builder answer = DeployStackResponse.newBuilder();
+  private boolean isHealthy = true;
+
+  /// @param scratch has the definition of the stack's latest revision, and its versions
+  DeploymentDryRun(
+      TrialState scratch, Stack stack, UnaryOperator<String> ids, StackErrors problems) {
+    this.scratch = scratch;
+    this.stack = stack;
+    this.name = stack.getSpec().getName();
+    this.revision = Stacks.latest(stack);
+    this.definition = Stacks.definition(scratch.state(), revision);
+    this.ids = ids;
+    this.problems = problems;
+
+    var first = scratch.state();
+    for (var network : definition.getNetworksList()) {
+      problems.check("network " + network.getName(), () -> network(network));
+    }
+    var others = new ArrayList<Service>();
+    for (var kind : ResourceSteps.FILES) {
+      for (var file : ResourceSteps.files(definition, kind)) {
+        problems.check(
+            kind + " " + file.getSpec().getName(), () -> others.addAll(file(kind, file)));
+      }
+    }
+    services();
+    // Hosts may change together with their certificate, so only the routes at the end count.
+    for (var file : definition.getSecretsList()) {
+      problems.check("secret " + file.getSpec().getName(), () -> checkRoutes(first, file));
+    }
+    others.stream()
+        .map(Service::getId)
+        .distinct()
+        .map(first::service)
+        .filter(Objects::nonNull)
+        .forEach(this::outsider);
+    if (revision.getPrune()) {
+      answer.addAllWarnings(ResourceSteps.prune(scratch, name, definition));
+    }
+    // The steps have warned of updates, but not of removals and of services outside the stack.
+    for (var warning : DiskWarnings.between(first, scratch.state())) {
+      if (answer.getWarningsList().stream().noneMatch(said -> said.endsWith(warning))) {
+        answer.addWarnings(warning);
+      }
+    }
+    answer.addAllChanges(removals(first, scratch.state(), name));
+  }
+
+  DeployStackResponse.Builder answer() {
+    return answer;
+  }
+
+  /// Whether there is nothing to do and nothing to wait for.
+  boolean isNeedless() {
+    return isHealthy && answer.getChangesCount() == 0;
+  }
+
+  /// What belongs to the stack in one state and no longer in a later one.
+  static List<StackChange> removals(ClusterState before, ClusterState after, String stack) {
+    var removals = new ArrayList<StackChange>();
+    for (var kind : Stacks.KINDS) {
+      var names = new TreeSet<>(Stacks.members(before, kind, stack).keySet());
+      names.removeIf(each -> after.byName(kind, each) != null);
+      names.forEach(
+          each -> removals.add(change(kind, each, StackAction.STACK_ACTION_REMOVE).build()));
+    }
+    return removals;
+  }
+
+  private static StackChange.Builder change(Kind<?> kind, String name, StackAction action) {
+    return StackChange.newBuilder().setKindValue(kind.number()).setName(name).setAction(action);
+  }
+
+  private void warn(String subject, List<String> warnings) {
+    warnings.forEach(warning -> answer.addWarnings(subject + ": " + warning));
+  }
+
+  private void network(NetworkSpec spec) throws Rejection {
+    var subject = "network " + spec.getName();
+    var present = scratch.state().byName(Kinds.NETWORK, spec.getName());
+    warn(subject, ResourceSteps.createNetwork(scratch, name, spec, ids.apply(subject)));
+    if (present == null) {
+      answer.addChanges(change(Kinds.NETWORK, spec.getName(), StackAction.STACK_ACTION_CREATE));
+      return;
+    }
+    // Admission writes the spec in its own way, so a twin shows how this one would be stored.
+    var trial = new TrialState(scratch.state(), scratch.now());
+    trial.apply(List.of(ChangeSets.remove(Kinds.NETWORK, present.getId())));
+    var wanted = spec;
+    if (!spec.equals(present.getSpec())) {
+      ResourceSteps.createNetwork(trial, name, spec, present.getId());
+      wanted = Lookup.network(trial.state(), present.getId()).getSpec();
+    }
+    var paths =
+        SpecDiff.between(present.getSpec(), wanted).stream().map(FieldChange::getPath).toList();
+    var advice =
+        "a network can't be changed (%s): give it another name, or remove the stack first"
+            .formatted(String.join(", ", paths));
+    if (!paths.stream().allMatch(path -> path.startsWith("Labels[") || path.equals("Attachable"))) {
+      throw Rejection.invalid("%s", advice);
+    }
+    if (!paths.isEmpty()) {
+      warn(subject, List.of("it stays as it is, because " + advice));
+    }
+  }
+
+  /// @return the services outside the stack that get the version
+  private List<Service> file(Kind<Config> kind, Config file) throws Rejection {
+    var fileName = file.getSpec().getName();
+    var present = scratch.state().byName(kind, fileName);
+    if (present != null) {
+      ResourceSteps.requireOwn(kind, present, name);
+    }
+    var version = ResourceSteps.version(scratch.state(), kind, file);
+    var alone = StackDefinition.newBuilder();
+    (kind.equals(Kinds.SECRET) ? alone.addSecretsBuilder() : alone.addConfigsBuilder())
+        .mergeFrom(file);
+    var others = ResourceSteps.rotateOthers(scratch, name, alone.build());
+    ResourceSteps.promote(scratch, name, kind, file);
+    if (present == null) {
+      answer.addChanges(change(kind, fileName, StackAction.STACK_ACTION_CREATE));
+      return others;
+    }
+    var update = change(kind, fileName, StackAction.STACK_ACTION_UPDATE);
+    var was = present.getSpec().getData();
+    var is = version.getSpec().getData();
+    if (!was.equals(is)) {
+      update.addFields(
+          kind.equals(Kinds.SECRET)
+              ? SpecDiff.change("Data", "(hidden)", "(hidden, changed)")
+              : SpecDiff.change("Data", was.size() + " bytes", is.size() + " bytes, changed"));
+    }
+    update.addAllFields(
+        SpecDiff.between(DefinitionMapper.withoutData(present).getSpec(), file.getSpec()));
+    if (update.getFieldsCount() > 0) {
+      answer.addChanges(update);
+    }
+    return others;
+  }
+
+  private void checkRoutes(ClusterState first, Config secret) throws Rejection {
+    var present = first.byName(Kinds.SECRET, secret.getSpec().getName());
+    if (present != null && !present.getId().equals(secret.getId())) {
+      var version = ResourceSteps.version(scratch.state(), Kinds.SECRET, secret);
+      RouteSecretRules.checkVersion(scratch.state(), version.getSpec(), scratch.now());
+    }
+  }
+
+  private void services() {
+    var before = scratch.state();
+    var replaced = new HashSet<String>();
+    var steps = new ArrayList<ServiceStep>();
+    for (var wanted : Stacks.deployed(definition, revision)) {
+      var runtime = Defaults.runtime(wanted.getSpec().getTaskTemplate());
+      if (RuntimeKind.named(runtime).isEmpty()) {
+        problems.add("service " + wanted.getSpec().getName(), "unknown runtime '" + runtime + "'");
+        continue;
+      }
+      var step = new ServiceStep(before, stack, wanted, replaced::contains, scratch.now());
+      if (step.replacesTasks()) {
+        replaced.add(step.spec().getName());
+      }
+      problems.check(
+          "service " + step.spec().getName(),
+          () -> {
+            makeWay(step);
+            steps.add(step);
+          });
+    }
+    for (var removal : revision.getRemovalsList()) {
+      problems.check(
+          "service " + removal, () -> ResourceSteps.removeService(scratch, name, removal));
+    }
+    for (var step : steps) {
+      warn("service " + step.spec().getName(), step.keptBinds());
+      var running = step.running();
+      if (running != null
+          && step.action() == ServiceStep.Action.NONE
+          && running.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_CANARY) {
+        answer.addWarnings(
+            "service %1$s: only its canaries are up to date; go on with \"skein service promote %1$s\""
+                .formatted(step.spec().getName()));
+      }
+      isHealthy &= step.action() == ServiceStep.Action.NONE;
+      if (step.action() != ServiceStep.Action.NONE && step.action() != ServiceStep.Action.WATCH) {
+        problems.check("service " + step.spec().getName(), () -> service(before, step));
+      }
+    }
+  }
+
+  /// Frees what the service gives up in the course of the deployment: ports and routes may move to
+  /// others.
+  private void makeWay(ServiceStep step) throws Rejection {
+    var running = step.running();
+    if (running == null) {
+      return;
+    }
+    ResourceSteps.requireOwn(Kinds.SERVICE, running, name);
+    if (!running.getSpec().getName().equals(step.spec().getName())) {
+      throw Rejection.invalid(
+          "its name differs from %s only in case: remove that service first",
+          running.getSpec().getName());
+    }
+    if (step.action() == ServiceStep.Action.RECREATE) {
+      ResourceSteps.removeService(scratch, name, step.spec().getName());
+    } else if (step.action() == ServiceStep.Action.UPDATE) {
+      var routeless = LabelRoutes.without(running.getSpec(), running.getSpec().getRoutesList());
+      var portless = running.toBuilder().setSpec(routeless);
+      portless.getEndpointBuilder().clearPorts();
+      portless.getSpecBuilder().getEndpointSpecBuilder().clearPorts();
+      scratch.update(Kinds.SERVICE, portless.build());
+    }
+  }
+
+  private void service(ClusterState before, ServiceStep step) throws Rejection {
+    var serviceName = step.spec().getName();
+    var subject = "service " + serviceName;
+    warn(subject, step.apply(scratch, ids.apply(subject)));
+    var running = step.running();
+    if (running == null) {
+      answer.addChanges(change(Kinds.SERVICE, serviceName, StackAction.STACK_ACTION_CREATE));
+      return;
+    }
+    var isNew = step.action() == ServiceStep.Action.RECREATE;
+    if (isNew) {
+      warn(subject, List.of("its mode or runtime changes, so it is removed and created again"));
+    }
+    var update = change(Kinds.SERVICE, serviceName, StackAction.STACK_ACTION_UPDATE);
+    addTasks(update.addAllFields(step.fields()), before, running, isNew);
+    answer.addChanges(update);
+  }
+
+  private void outsider(Service service) {
+    var update =
+        change(Kinds.SERVICE, service.getSpec().getName(), StackAction.STACK_ACTION_UPDATE);
+    var after = Objects.requireNonNull(scratch.state().service(service.getId()));
+    update.addAllFields(SpecDiff.between(service.getSpec(), after.getSpec()));
+    addTasks(update, scratch.state(), service, false);
+    answer.addChanges(update);
+  }
+
+  /// Names the tasks that the service's spec on the scratch state replaces.
+  private void addTasks(
+      StackChange.Builder update, ClusterState before, Service running, boolean all) {
+    var after = Objects.requireNonNull(scratch.state().serviceByName(running.getSpec().getName()));
+    var spec = RoutePorts.assigned(running.getSpec(), after.getSpec());
+    var revisions =
+        new ServiceRevisions(
+            running.toBuilder()
+                .addRevisions(Revisions.current(running))
+                .setSpec(spec)
+                .setSpecVersion(running.getSpecVersion() + 1)
+                .build());
+    var runsAgain =
+        Jobs.iteration(after) != Jobs.iteration(running) && !after.getJobStatus().getWaiting();
+    var surplus = ReconcilePlanner.surplus(scratch.state(), after);
+    var names = new LinkedHashSet<String>();
+    for (var task : before.tasksOfService(running.getId())) {
+      var isOutdated =
+          Jobs.isJob(running)
+              ? runsAgain
+              : !revisions.isUpToDate(task, before.node(task.getNodeId()))
+                  && !surplus.contains(Slot.of(task));
+      if (TaskStates.wantsToRun(task) && Jobs.isPresent(running, task) && (all || isOutdated)) {
+        var node = before.node(task.getNodeId());
+        names.add(
+            spec.getName()
+                + "."
+                + (task.getSlot() == 0 && node != null ? NodeNames.of(node) : task.getSlot()));
+      }
+    }
+    update.setReplacedCount(names.size());
+    names.stream().limit(TASKS_NAMED).forEach(update::addReplacedTasks);
+  }
+}

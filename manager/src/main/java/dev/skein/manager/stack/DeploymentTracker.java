@@ -1,0 +1,317 @@
+package dev.skein.manager.stack;
+
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_DONE;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_VERIFYING;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
+
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.Defaults;
+import dev.skein.model.GoDuration;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Dependency;
+import dev.skein.proto.v1.DependencyCondition;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.StackServiceStatus;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// How the deployment of a stack's latest revision stands. Depends only on the replicated state and
+/// the time.
+final class DeploymentTracker {
+  /// How long a service may go on crashing after another one has started, which it may need: a
+  /// database without a health check runs long before it answers.
+  static final Duration START_GRACE = Duration.ofSeconds(30);
+
+  private final ClusterState state;
+  private final Stack stack;
+  private final Instant now;
+
+  /// The services to deploy, each after those that it depends on.
+  private final Map<String, Member> members = new LinkedHashMap<>();
+
+  private final List<ServiceStep> due = new ArrayList<>();
+  private final Set<String> inTheWay = new TreeSet<>();
+
+  /// @param health null until the service has its new spec
+  private record Member(
+      StackService wanted, StackServiceStatus.Builder status, @Nullable ServiceHealth health) {}
+
+  /// @param taskId empty if no task's log explains it
+  record Failure(String message, String taskId) {}
+
+  DeploymentTracker(ClusterState state, Stack stack, Instant now) {
+    this.state = state;
+    this.stack = stack;
+    this.now = now;
+    var revision = Stacks.latest(stack);
+    for (var wanted : Stacks.deployed(Stacks.definition(state, revision), revision)) {
+      var name = wanted.getSpec().getName();
+      var service = state.serviceByName(name);
+      if (service != null && ServiceStep.isTaken(stack, service)) {
+        members.put(name, taken(wanted, service));
+      }
+    }
+    members.values().forEach(this::judgeRestarts);
+    for (var wanted : Stacks.deployed(Stacks.definition(state, revision), revision)) {
+      var name = wanted.getSpec().getName();
+      var member = members.remove(name);
+      members.put(name, member != null ? member : pending(wanted));
+    }
+  }
+
+  private Member taken(StackService wanted, Service service) {
+    var health = new ServiceHealth(state, service, now);
+    var status = health.status();
+    if (health.wasRolledBack()) {
+      status
+          .setState(STACK_SERVICE_STATE_FAILED)
+          .setMessage(service.getUpdateStatus().getMessage());
+    }
+    return new Member(wanted, status, health);
+  }
+
+  private Member pending(StackService wanted) {
+    var name = wanted.getSpec().getName();
+    var service = state.serviceByName(name);
+    var waiting =
+        StackServiceStatus.newBuilder().setName(name).setState(STACK_SERVICE_STATE_WAITING);
+    for (var dependency : wanted.getDependsOnList()) {
+      if (!holds(dependency)) {
+        return new Member(wanted, waiting.setMessage("waits for " + awaited(dependency)), null);
+      }
+    }
+    if (!Stacks.latest(stack).getPrepared()) {
+      return new Member(
+          wanted, waiting.setMessage("waits for networks, secrets and configs"), null);
+    }
+    if (service == null && isLeaving(name)) {
+      return new Member(wanted, waiting.setMessage("waits for its former tasks to stop"), null);
+    }
+    var former = OrphanedServices.predecessors(state, Stacks.latest(stack), wanted.getSpec());
+    if (!former.isEmpty()) {
+      former.forEach(each -> inTheWay.add(each.getSpec().getName()));
+      var message = "waits for %s to stop".formatted(former.getFirst().getSpec().getName());
+      return new Member(wanted, waiting.setMessage(message), null);
+    }
+    var step = new ServiceStep(state, stack, wanted, this::wasReplaced, now);
+    if (service == null || step.action() != ServiceStep.Action.NONE) {
+      due.add(step);
+      return new Member(wanted, waiting, null);
+    }
+    var health = new ServiceHealth(state, service, now);
+    return new Member(wanted, health.status().setState(STACK_SERVICE_STATE_DONE), health);
+  }
+
+  /// Tasks of a removed service of this name may still write to the volumes of the new one.
+  private boolean isLeaving(String name) {
+    return state.services().values().stream()
+        .filter(each -> each.getPendingDelete() && each.getSpec().getName().equals(name))
+        .flatMap(each -> state.tasksOfService(each.getId()).stream())
+        .anyMatch(task -> Lineage.mayStillRun(task, state));
+  }
+
+  private boolean wasReplaced(String name) {
+    var service = state.serviceByName(name);
+    return service != null
+        && ServiceStep.isTaken(stack, service)
+        && service.getDeployment().getReplaced();
+  }
+
+  private boolean holds(Dependency dependency) {
+    var member = members.get(dependency.getService());
+    ServiceHealth health;
+    StackServiceState stands;
+    if (member != null) {
+      health = member.health();
+      stands = member.status().getState();
+    } else {
+      // A service that this deployment leaves alone counts as it is.
+      var service = state.serviceByName(dependency.getService());
+      health = service == null ? null : new ServiceHealth(state, service, now);
+      stands = health == null ? STACK_SERVICE_STATE_FAILED : health.state();
+    }
+    return holds(dependency, health, stands);
+  }
+
+  static boolean holds(
+      Dependency dependency, @Nullable ServiceHealth health, StackServiceState stands) {
+    if (stands == STACK_SERVICE_STATE_FAILED || health == null) {
+      return stands == STACK_SERVICE_STATE_FAILED && dependency.getOptional();
+    }
+    return switch (dependency.getCondition()) {
+      case DEPENDENCY_CONDITION_COMPLETED -> health.hasCompleted();
+      case DEPENDENCY_CONDITION_HEALTHY -> stands != STACK_SERVICE_STATE_STARTING;
+      default -> stands != STACK_SERVICE_STATE_STARTING || health.hasStarted();
+    };
+  }
+
+  static String awaited(Dependency dependency) {
+    return dependency.getService()
+        + switch (dependency.getCondition()) {
+          case DEPENDENCY_CONDITION_COMPLETED -> " to complete";
+          case DEPENDENCY_CONDITION_HEALTHY -> " to be healthy";
+          default -> " to start";
+        };
+  }
+
+  /// Fails a service whose tasks end again and again, unless it may just wait for another one.
+  private void judgeRestarts(Member member) {
+    var health = member.health();
+    var next = health == null ? null : health.failingTask();
+    if (health == null
+        || next == null
+        || member.status().getState() == STACK_SERVICE_STATE_FAILED) {
+      return;
+    }
+    var ended = health.endedTask(state);
+    var neverRan = ended != null && ended.getStatus().getState() == TaskState.TASK_STATE_REJECTED;
+    var endedAt = Times.instant(next.getCreatedAt());
+    if (neverRan
+        || members.values().stream().noneMatch(other -> mayExcuse(other, member, endedAt))) {
+      var reason = ended == null ? "" : ended.getStatus().getErr();
+      member
+          .status()
+          .setState(STACK_SERVICE_STATE_FAILED)
+          .setMessage(
+              ended != null && Jobs.isComplete(ended)
+                  ? "its task has exited with code 0 and was restarted %d times: write `restart: on-failure` if it is to run once, or else give it a command that stays"
+                      .formatted(next.getRestarts())
+                  : "its task has failed %d times%s"
+                      .formatted(next.getRestarts(), reason.isEmpty() ? "" : ": " + reason));
+    }
+  }
+
+  private boolean mayExcuse(Member other, Member crashing, Instant endedAt) {
+    var health = other.health();
+    var name = other.status().getName();
+    var wasAwaited =
+        crashing.wanted().getDependsOnList().stream()
+            .filter(each -> each.getService().equals(name))
+            .anyMatch(
+                each ->
+                    each.getCondition() == DependencyCondition.DEPENDENCY_CONDITION_COMPLETED
+                        || (each.getCondition() == DependencyCondition.DEPENDENCY_CONDITION_HEALTHY
+                            && Defaults.hasHealthcheck(
+                                other.wanted().getSpec().getTaskTemplate().getContainerSpec())));
+    if (health == null || wasAwaited || health.restarts() > 0 || !wasReplaced(name)) {
+      return false;
+    }
+    return other.status().getState() == STACK_SERVICE_STATE_STARTING
+        || endedAt.isBefore(health.upSince().plus(START_GRACE));
+  }
+
+  /// The steps whose dependencies hold.
+  List<ServiceStep> due() {
+    return due;
+  }
+
+  /// The services that write to the data of a successor whose turn has come.
+  Set<String> inTheWay() {
+    return inTheWay;
+  }
+
+  List<StackServiceStatus> statuses() {
+    return members.values().stream().map(member -> member.status().build()).toList();
+  }
+
+  /// Whether all services are in one of these states.
+  boolean allAre(StackServiceState... states) {
+    return members.values().stream()
+        .allMatch(member -> List.of(states).contains(member.status().getState()));
+  }
+
+  /// Why the deployment has failed; null if it goes on. The failure of a service that others need
+  /// only optionally counts once these are done.
+  @Nullable Failure failure() {
+    var isOver = allAre(STACK_SERVICE_STATE_DONE, STACK_SERVICE_STATE_FAILED);
+    for (var member : members.values()) {
+      var status = member.status();
+      if (status.getState() == STACK_SERVICE_STATE_FAILED
+          && (isOver || !isOptional(status.getName()))) {
+        return new Failure(status.getName() + ": " + status.getMessage(), taskId(member));
+      }
+    }
+    return null;
+  }
+
+  private boolean isOptional(String name) {
+    var dependencies =
+        members.values().stream()
+            .flatMap(member -> member.wanted().getDependsOnList().stream())
+            .filter(dependency -> dependency.getService().equals(name))
+            .toList();
+    return !dependencies.isEmpty() && dependencies.stream().allMatch(Dependency::getOptional);
+  }
+
+  /// The failure at the timeout. It names the services that hold the others up first.
+  Failure overdue(Duration timeout) {
+    var late =
+        members.values().stream()
+            .filter(member -> member.status().getState() != STACK_SERVICE_STATE_DONE)
+            .sorted(Comparator.comparing(member -> member.health() == null))
+            .toList();
+    return new Failure(
+        "not deployed within %s: %s"
+            .formatted(
+                GoDuration.format(timeout.toNanos()),
+                late.stream().map(DeploymentTracker::describe).collect(Collectors.joining("; "))),
+        late.stream().map(this::taskId).filter(id -> !id.isEmpty()).findFirst().orElse(""));
+  }
+
+  private static String describe(Member member) {
+    var status = member.status();
+    if (member.health() == null) {
+      return status.getName()
+          + " "
+          + (status.getMessage().isEmpty() ? "waits for a port or a route" : status.getMessage());
+    }
+    return "%s has %d of %d tasks%s"
+        .formatted(
+            status.getName(),
+            status.getAchievedTasks(),
+            status.getWantedTasks(),
+            status.getState() == STACK_SERVICE_STATE_VERIFYING
+                ? " and is still monitored"
+                : status.getMessage().isEmpty() ? "" : " (" + status.getMessage() + ")");
+  }
+
+  private String taskId(Member member) {
+    var health = member.health();
+    if (health == null) {
+      return "";
+    }
+    var ended = health.endedTask(state);
+    var task = ended != null ? ended : health.unhealthyTask();
+    return task == null ? "" : task.getId();
+  }
+
+  /// When the next monitoring period ends; null if none runs.
+  @Nullable Instant changesAt() {
+    Instant first = null;
+    for (var member : members.values()) {
+      var health = member.health();
+      if (health != null && health.stableIn().isPositive()) {
+        first = Times.earlier(first, now.plus(health.stableIn()));
+      }
+    }
+    return first;
+  }
+}

@@ -1,0 +1,191 @@
+package dev.skein.manager.stack;
+
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.fact.Canary;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Services;
+import dev.skein.manager.fact.Updates;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Dependency;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.StackServiceStatus;
+import dev.skein.proto.v1.StopStartRequest;
+import dev.skein.proto.v1.StopStartResponse;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Limits;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/// The next step of a stop or a start. A service stops after those that depend on it, and starts
+/// once its dependencies hold. All progress is in the services, so any leader continues a repeated
+/// request. Pure.
+final class StopStartSteps {
+  private final ClusterState state;
+  private final StopStartRequest request;
+  private final Instant now;
+  private final Map<String, Service> chosen = new TreeMap<>();
+  private final Map<String, List<Dependency>> dependencies = new HashMap<>();
+  private final List<Change> changes = new ArrayList<>();
+  private final StopStartResponse.Builder answer = StopStartResponse.newBuilder();
+
+  StopStartSteps(ReadScope scope, StopStartRequest request, Instant now) throws Rejection {
+    this.state = scope.state();
+    this.request = request;
+    this.now = now;
+    var name = request.getStack();
+    if (request.getServicesCount() == 0 && !name.isEmpty() && scope.seesStack(name)) {
+      chosen.putAll(Stacks.members(state, Kinds.SERVICE, name));
+    }
+    for (var ref : request.getServicesList()) {
+      var service = Lookup.service(scope, ref);
+      if (service.hasOneOff()) {
+        throw Rejection.precondition("service %s is a one-off run: it can only be removed", ref);
+      }
+      chosen.put(service.getSpec().getName(), service);
+    }
+    if (chosen.isEmpty()) {
+      throw Rejection.notFound("stack %s not found", name);
+    }
+    var stack = scope.seesStack(name) ? state.byName(Kinds.STACK, name) : null;
+    if (stack != null) {
+      for (var each : Stacks.definition(state, Stacks.latest(stack)).getServicesList()) {
+        dependencies.put(each.getSpec().getName(), each.getDependsOnList());
+      }
+    }
+    for (var service : chosen.values()) {
+      answer.addServices(request.getStart() ? start(service) : stop(service));
+    }
+  }
+
+  /// The changes for one service, or none if there is only waiting left.
+  List<Change> changes() {
+    return changes;
+  }
+
+  StopStartResponse.Builder answer() {
+    return answer;
+  }
+
+  private StackServiceStatus stop(Service service) throws Rejection {
+    var name = service.getSpec().getName();
+    if (service.getStopped()) {
+      return isDown(service)
+          ? status(name, StackServiceState.STACK_SERVICE_STATE_DONE, "stopped")
+          : waiting(name, "its tasks to end");
+    }
+    if (Canary.isInForce(service) && Updates.isRolling(service)) {
+      throw Rejection.precondition(
+          "service %s has canaries, and a start would give all replicas their version: promote it"
+              + " or roll it back first",
+          name);
+    }
+    for (var other : chosen.values()) {
+      var user = other.getSpec().getName();
+      if (!isDown(other) && needs(user).anyMatch(each -> each.getService().equals(name))) {
+        return waiting(name, user + " to stop");
+      }
+    }
+    if (changes.isEmpty()) {
+      var stopped = service.toBuilder().setStopped(true).clearUpdateStatus().clearStoppedSlots();
+      tasks(service)
+          .map(Task::getSlot)
+          .filter(slot -> slot > 0 && slot <= VolumeLocator.SLOT_MAX)
+          .distinct()
+          .sorted()
+          .forEach(stopped::addStoppedSlots);
+      changes.add(ChangeSets.update(stopped.build()));
+      changes.addAll(Stacks.interruption(state, stopped.build()));
+    }
+    return waiting(name, "its tasks to end");
+  }
+
+  private boolean isDown(Service service) {
+    return service.getStopped()
+        && state.tasksOfService(service.getId()).stream()
+            .noneMatch(task -> Lineage.mayStillRun(task, state));
+  }
+
+  private StackServiceStatus start(Service service) {
+    var name = service.getSpec().getName();
+    if (request.getRerun() && !Jobs.isJob(service) && changes.isEmpty()) {
+      tasks(service)
+          .filter(task -> Services.hasCompleted(service, task))
+          .filter(task -> Times.instant(task.getCreatedAt()).isBefore(now))
+          .limit(Limits.CHANGES_PER_SET - 1)
+          .forEach(
+              task -> changes.add(ChangeSets.desire(task.getId(), TaskState.TASK_STATE_SHUTDOWN)));
+      if (Services.isSkipped(service)) {
+        changes.add(ChangeSets.update(service.toBuilder().clearCompletedVersion().build()));
+      }
+    }
+    if (!service.getStopped()) {
+      var health = new ServiceHealth(state, service, now);
+      return health.state() == StackServiceState.STACK_SERVICE_STATE_VERIFYING
+          ? waiting(name, "the end of its monitoring period")
+          : health.status().build();
+    }
+    var unmet = needs(name).filter(each -> !holds(each)).findFirst();
+    if (unmet.isPresent()) {
+      return waiting(name, DeploymentTracker.awaited(unmet.get()));
+    }
+    if (changes.isEmpty()) {
+      changes.add(ChangeSets.update(resume(service.toBuilder(), now).build()));
+    }
+    return waiting(name, "its tasks to start");
+  }
+
+  /// Ends a stop. A scheduled job skips the runs that were due meanwhile.
+  static Service.Builder resume(Service.Builder service, Instant now) {
+    if (service.getStopped() && service.getSpec().hasSchedule()) {
+      service.getJobStatusBuilder().setScheduledAt(Times.timestamp(now));
+    }
+    return service.clearStopped();
+  }
+
+  /// As in Compose, services that the request does not name are not waited for.
+  private boolean holds(Dependency dependency) {
+    var other = chosen.get(dependency.getService());
+    if (other == null || other.getStopped()) {
+      return other == null;
+    }
+    var health = new ServiceHealth(state, other, now);
+    return DeploymentTracker.holds(dependency, health, health.state());
+  }
+
+  private Stream<Dependency> needs(String service) {
+    return dependencies.getOrDefault(service, List.of()).stream();
+  }
+
+  private Stream<Task> tasks(Service service) {
+    return state.tasksOfService(service.getId()).stream().filter(TaskStates::wantsToRun);
+  }
+
+  private static StackServiceStatus waiting(String name, String awaited) {
+    return status(name, StackServiceState.STACK_SERVICE_STATE_WAITING, "waits for " + awaited);
+  }
+
+  private static StackServiceStatus status(String name, StackServiceState state, String message) {
+    return StackServiceStatus.newBuilder()
+        .setName(name)
+        .setState(state)
+        .setMessage(message)
+        .build();
+  }
+}

@@ -1,0 +1,145 @@
+package dev.skein.manager.stack.state;
+
+import com.google.protobuf.Message;
+import dev.skein.model.FileReference;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackDefinition;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.StackService;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import dev.skein.state.Tenant;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// What belongs to a stack, and where its deployment stands. As in Docker, a label says which stack
+/// an object belongs to.
+public final class Stacks {
+  public static final String LABEL = Tenant.LABEL;
+
+  /// The kinds of objects that a stack consists of.
+  public static final List<Kind<?>> KINDS =
+      List.of(Kinds.SERVICE, Kinds.NETWORK, Kinds.SECRET, Kinds.CONFIG);
+
+  private Stacks() {}
+
+  /// The name of the object's stack; empty if it belongs to none.
+  public static <M extends Message> String owner(Kind<M> kind, M object) {
+    return object instanceof Service service
+        ? service.getSpec().getLabelsOrDefault(LABEL, "")
+        : kind.labels(object).getOrDefault(LABEL, "");
+  }
+
+  /// Whether Skein's client has deployed the service's stack, so that Compose's meanings apply.
+  public static boolean isInProject(ClusterState state, Service service) {
+    var stack = owner(Kinds.SERVICE, service);
+    return !stack.isEmpty() && state.byName(Kinds.STACK, stack) != null;
+  }
+
+  /// The stack's objects of a kind by name, without one-off runs, former versions and those being
+  /// removed.
+  public static <M extends Message> SortedMap<String, M> members(
+      ClusterState state, Kind<M> kind, String stack) {
+    var members = new TreeMap<String, M>();
+    for (var object : state.objects(kind).values()) {
+      var name = kind.name(object);
+      var isRun = object instanceof Service service && service.hasOneOff();
+      if (name != null && !isRun && owner(kind, object).equals(stack)) {
+        members.put(name, object);
+      }
+    }
+    return members;
+  }
+
+  /// The number of each stack's [#members] of a kind, by the stack's name.
+  public static <M extends Message> SortedMap<String, Integer> counts(
+      ClusterState state, Kind<M> kind) {
+    var counts = new TreeMap<String, Integer>();
+    for (var object : state.objects(kind).values()) {
+      if (kind.name(object) != null) {
+        counts.merge(owner(kind, object), 1, Integer::sum);
+      }
+    }
+    counts.remove("");
+    return counts;
+  }
+
+  public static StackRevision latest(Stack stack) {
+    return stack.getRevisionsList().getLast();
+  }
+
+  public static boolean isDeploying(Stack stack) {
+    return latest(stack).getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYING;
+  }
+
+  /// The revision's definition; an empty one if it is gone.
+  public static StackDefinition definition(ClusterState state, StackRevision revision) {
+    return Objects.requireNonNullElse(
+        state.objects(Kinds.STACK_DEFINITION).get(revision.getDefinitionId()),
+        StackDefinition.getDefaultInstance());
+  }
+
+  /// The services that a deployment of the definition changes or waits for.
+  public static List<StackService> deployed(StackDefinition definition, StackRevision revision) {
+    var untouched = Set.copyOf(definition.getUntouchedList());
+    return definition.getServicesList().stream()
+        .filter(each -> revision.getRestores() > 0 || !untouched.contains(each.getSpec().getName()))
+        .toList();
+  }
+
+  /// The ids of the versions of secrets and configs that the definition needs.
+  public static Stream<String> versions(StackDefinition definition) {
+    var listed =
+        Stream.concat(definition.getSecretsList().stream(), definition.getConfigsList().stream());
+    var used =
+        definition.getServicesList().stream()
+            .flatMap(each -> FileReference.of(each.getSpec().getTaskTemplate()).stream());
+    return Stream.concat(listed.map(Config::getId), used.map(FileReference::id));
+  }
+
+  /// The changes that end the deployment of a service which a user removes or stops. Otherwise the
+  /// service would come back.
+  public static List<Change> interruption(ClusterState state, Service removed) {
+    var stack = state.byName(Kinds.STACK, owner(Kinds.SERVICE, removed));
+    if (stack == null || !isDeploying(stack)) {
+      return List.of();
+    }
+    var name = removed.getSpec().getName();
+    if (deployed(definition(state, latest(stack)), latest(stack)).stream()
+        .noneMatch(each -> each.getSpec().getName().equals(name))) {
+      return List.of();
+    }
+    var ended = stack.toBuilder();
+    ended
+        .getRevisionsBuilder(stack.getRevisionsCount() - 1)
+        .setState(DeploymentState.DEPLOYMENT_STATE_FAILED)
+        .setMessage(
+            "service %s was %s during the deployment"
+                .formatted(name, removed.getStopped() ? "stopped" : "removed"));
+    return List.of(ChangeSets.update(Kinds.STACK, ended.build()));
+  }
+
+  /// The service with exactly this name in the stack of another; null if there is none.
+  public static @Nullable Service sibling(ClusterState state, ServiceSpec spec, String name) {
+    var stack = spec.getLabelsOrDefault(LABEL, "");
+    var found = state.serviceByName(name);
+    return found != null
+            && !stack.isEmpty()
+            && found.getSpec().getName().equals(name)
+            && owner(Kinds.SERVICE, found).equals(stack)
+        ? found
+        : null;
+  }
+}

@@ -9,7 +9,7 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.plan.reconcile.ReconcilePlanner;
+import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -99,7 +99,7 @@ public enum Defect {
       1,
       List.of(
           new Redirection(
-              "dev.skein.manager.plan.reconcile.ReconcilePlanner$Round",
+              "dev.skein.manager.service.reconcile.ReconcilePlanner$Round",
               "dev.skein.manager.plan.Plan$Builder",
               "create",
               "createTwice"))),

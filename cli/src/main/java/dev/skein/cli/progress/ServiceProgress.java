@@ -150,6 +150,6 @@ public final class ServiceProgress {
             Set.of(404, 501), () -> client.get(query, ServiceConvergence.getDefaultInstance()));
     return answer.isPresent()
         ? answer.get()
-        : OlderDaemon.convergence(client, request, justChanged);
+        : LocalConvergence.convergence(client, request, justChanged);
   }
 }

@@ -12,6 +12,8 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.GenericResourceRules;
+import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.admission.RepositoryAdmission;

@@ -14,6 +14,7 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.admission.RoutingRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.ExtensionFields;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
@@ -46,7 +47,7 @@ record ClusterAdmission(SecureRandom random) {
     if (request.hasSpec()) {
       var spec =
           request.getKeepBeyondDocker()
-              ? BeyondDocker.kept(cluster.getSpec(), request.getSpec())
+              ? ExtensionFields.kept(cluster.getSpec(), request.getSpec())
               : request.getSpec();
       check(spec);
       RoutingRules.checkChange(state, spec.getRouting());

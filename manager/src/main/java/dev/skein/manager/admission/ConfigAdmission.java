@@ -11,6 +11,8 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.OfflineSpecCheck;
+import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.FileReference;
@@ -43,8 +45,10 @@ import java.util.stream.Stream;
 /// @param dataBytes data must be smaller
 record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Config> {
   // The sizes are SwarmKit's.
-  static final ConfigAdmission CONFIGS = new ConfigAdmission(Kinds.CONFIG, SpecCheck.CONFIG_BYTES);
-  static final ConfigAdmission SECRETS = new ConfigAdmission(Kinds.SECRET, SpecCheck.SECRET_BYTES);
+  static final ConfigAdmission CONFIGS =
+      new ConfigAdmission(Kinds.CONFIG, OfflineSpecCheck.CONFIG_BYTES);
+  static final ConfigAdmission SECRETS =
+      new ConfigAdmission(Kinds.SECRET, OfflineSpecCheck.SECRET_BYTES);
 
   /// Maximum size of all objects of the kind. Each manager keeps them in memory, and a list of them
   /// is one answer.

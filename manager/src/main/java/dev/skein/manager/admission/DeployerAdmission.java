@@ -7,6 +7,7 @@ import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Principal;
@@ -60,14 +61,14 @@ final class DeployerAdmission {
     return switch (mutation) {
       case Mutation.CreateService(var request, _, _) -> {
         var spec = request.getSpec();
-        deployer.checkAsked(SpecCheck.tidied(spec));
+        deployer.checkAsked(OfflineSpecCheck.tidied(spec));
         deployer.checkName(
             Kinds.SERVICE, spec.getLabelsOrDefault(Stacks.LABEL, ""), spec.getName());
         yield mutation;
       }
       case Mutation.UpdateService(var request, var now) -> {
         var id = Lookup.service(scope, request.getRef()).getId();
-        deployer.checkAsked(SpecCheck.tidied(request.getSpec()));
+        deployer.checkAsked(OfflineSpecCheck.tidied(request.getSpec()));
         yield new Mutation.UpdateService(request.toBuilder().setRef(id).build(), now);
       }
       case Mutation.RemoveService(var request) ->

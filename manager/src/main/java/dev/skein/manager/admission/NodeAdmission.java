@@ -10,6 +10,7 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.ExtensionFields;
 import dev.skein.manager.volume.admission.MountWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.plan.DrainPlanner;
@@ -46,7 +47,7 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
         request.hasVersion(), request.getVersion(), node.getSpecIndex(), node.getVersion());
     var spec =
         request.getKeepBeyondDocker()
-            ? BeyondDocker.kept(node.getSpec(), request.getSpec())
+            ? ExtensionFields.kept(node.getSpec(), request.getSpec())
             : request.getSpec();
     check(spec);
     if (node.getSpec().getRole() == NodeRole.NODE_ROLE_MANAGER

@@ -2,6 +2,7 @@ package dev.skein.manager.admission;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.ContainerRules;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Feature;

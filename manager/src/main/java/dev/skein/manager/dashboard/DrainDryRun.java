@@ -5,18 +5,18 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
-import dev.skein.manager.fact.DisruptionBudget;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.allocate.AddressPlanner;
 import dev.skein.manager.plan.allocate.AllocatePlanner;
 import dev.skein.manager.plan.loop.ControlCore;
-import dev.skein.manager.plan.restart.EvictPlanner;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.service.restart.EvictPlanner;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.DrainPlanner;
@@ -75,7 +75,7 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
     var budgets = new HashMap<String, Long>();
     for (var task : tasks) {
       var service = survey.state.service(task.getServiceId());
-      if (service == null || !Services.getsTasks(service)) {
+      if (service == null || !ServiceStates.getsTasks(service)) {
         continue;
       }
       var move = moves.get(task.getId());
@@ -83,7 +83,7 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
         steps.add(move.setTask(new TaskViews(survey).name(service, task)).build());
         continue;
       }
-      var filling = Lineage.of(after, Slot.of(task)).filling();
+      var filling = SlotHistory.of(after, Slot.of(task)).filling();
       steps.add(step(service, task, filling.isEmpty() ? task : waits.explained(filling.getLast())));
       if (stopsFirst(service)
           && budgets.computeIfAbsent(
@@ -216,7 +216,7 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
           .setRemark("stops: a global service has no other place for it")
           .build();
     }
-    if (Lineage.wasNeverAssigned(successor) || successor.getNodeId().equals(node.getId())) {
+    if (SlotHistory.wasNeverAssigned(successor) || successor.getNodeId().equals(node.getId())) {
       return step.setCondition(CONDITION_FAILING)
           .setRemark(ViewText.shortened(successor.getStatus().getErr()))
           .build();
@@ -226,7 +226,7 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
     if (!volumes.isEmpty()) {
       remarks.add("leaves its data behind in " + ViewText.some(volumes, NAMES_MAX));
     }
-    if (Jobs.isJob(service)) {
+    if (JobRuns.isJob(service)) {
       remarks.add("begins its work again");
     } else if (stopsFirst(service) && survey.standing(service).running() == 1) {
       remarks.add("the service is unavailable until it has started there");

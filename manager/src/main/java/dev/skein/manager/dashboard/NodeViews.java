@@ -6,11 +6,11 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
@@ -125,7 +125,7 @@ final class NodeViews {
     }
     if (Requirements.isDrained(node)) {
       var left = context.state.tasksOfNode(node.getId()).stream();
-      return left.anyMatch(task -> Lineage.mayStillRun(task, context.state))
+      return left.anyMatch(task -> SlotHistory.mayStillRun(task, context.state))
           ? "draining"
           : "drained";
     }

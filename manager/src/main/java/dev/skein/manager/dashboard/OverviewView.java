@@ -3,11 +3,11 @@ package dev.skein.manager.dashboard;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
 import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.manager.volume.state.BackupStates;
@@ -165,7 +165,7 @@ final class OverviewView {
         problems.add(
             new Found(false, "service", name, standing.condition, () -> views.reason(standing)));
       }
-      if ((Updates.isRolling(service) || Updates.isPaused(service))
+      if ((UpdateStates.isRolling(service) || UpdateStates.isPaused(service))
           && !deploying.contains(ViewContext.stack(service))) {
         rollouts.add(views.rollout(standing));
       }

@@ -2,10 +2,10 @@ package dev.skein.manager.dashboard;
 
 import static dev.skein.proto.v1.Condition.CONDITION_UNSPECIFIED;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.model.FileReference;
@@ -135,7 +135,7 @@ record ResourceViews(ViewContext survey) {
                 .addAll(
                     services.stream()
                         .flatMap(service -> survey.standing(service).tasks.stream())
-                        .filter(rated -> !Lineage.wasNeverAssigned(rated.task()))
+                        .filter(rated -> !SlotHistory.wasNeverAssigned(rated.task()))
                         .map(rated -> survey.nodeName(rated.task().getNodeId()))
                         .toList()));
     for (var node : ClaimHolders.of(survey.state)) {

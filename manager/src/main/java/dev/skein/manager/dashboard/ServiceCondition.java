@@ -6,12 +6,12 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
@@ -72,7 +72,7 @@ final class ServiceCondition {
     var lastRunning = 0;
     var isOutdated = false;
     for (var task : all) {
-      if (!TaskStates.wantsToRun(task) || (mode.isJob() && !Jobs.goesOn(service, task))) {
+      if (!TaskStates.wantsToRun(task) || (mode.isJob() && !JobRuns.goesOn(service, task))) {
         continue;
       }
       var rated = conditionOf(task);
@@ -94,7 +94,7 @@ final class ServiceCondition {
       isOutdated |= !mode.isJob() && !isCurrent(task);
     }
     wanted =
-        mode == Mode.REPLICATED && !Services.isHalted(service)
+        mode == Mode.REPLICATED && !ServiceStates.isHalted(service)
             ? Math.max(0, Defaults.replicas(service.getSpec()) - conditions.count(CONDITION_IDLE))
             : filled.size();
     condition = judge(conditions, isOutdated);
@@ -102,11 +102,11 @@ final class ServiceCondition {
 
   private Condition judge(Conditions of, boolean isOutdated) {
     if (of.count(CONDITION_FAILING) + of.count(CONDITION_DEGRADED) > 0
-        || Updates.isPaused(service)) {
+        || UpdateStates.isPaused(service)) {
       var serving = of.count(CONDITION_HEALTHY) + of.count(CONDITION_DEGRADED);
       return serving == 0 && !tasks.isEmpty() ? CONDITION_FAILING : CONDITION_DEGRADED;
     }
-    if (isOutdated || running() != wanted || Updates.isRolling(service)) {
+    if (isOutdated || running() != wanted || UpdateStates.isRolling(service)) {
       return CONDITION_CHANGING;
     }
     return wanted == 0 ? CONDITION_IDLE : CONDITION_HEALTHY;
@@ -161,21 +161,21 @@ final class ServiceCondition {
     var isStuck =
         state == TaskState.TASK_STATE_RUNNING
             || context.isLost(task)
-            || (Lineage.wasNeverAssigned(task) && !task.getStatus().getErr().isEmpty());
+            || (SlotHistory.wasNeverAssigned(task) && !task.getStatus().getErr().isEmpty());
     return isStuck || crashBefore(task) != null ? CONDITION_FAILING : CONDITION_CHANGING;
   }
 
   /// Whether the task's node has stopped it by itself.
   private static boolean isReplaced(Task task) {
-    return TaskStates.wantsToRun(task) && !Jobs.isComplete(task);
+    return TaskStates.wantsToRun(task) && !JobRuns.isComplete(task);
   }
 
   /// A server that is restarted whenever it ends has no good way to end.
   private boolean hasCrashed(Task task) {
-    if (!Jobs.isComplete(task)) {
+    if (!JobRuns.isComplete(task)) {
       return task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN;
     }
-    return !Jobs.isJob(service) && !Services.hasCompleted(service, task);
+    return !JobRuns.isJob(service) && !ServiceStates.hasCompleted(service, task);
   }
 
   /// A task of a crash loop is not healthy between its crashes.

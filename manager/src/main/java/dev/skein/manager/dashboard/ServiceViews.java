@@ -2,14 +2,14 @@ package dev.skein.manager.dashboard;
 
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 
-import dev.skein.manager.fact.Canary;
-import dev.skein.manager.fact.Endpoints;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.query.ServiceExplanation;
+import dev.skein.manager.service.state.Canary;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.RevisionDiff;
 import dev.skein.model.Mode;
 import dev.skein.model.Ports;
@@ -117,7 +117,7 @@ record ServiceViews(ViewContext survey) {
     return Stream.concat(
         service.getSpec().getRoutesList().stream().map(Routes::address),
         service.getEndpoint().getPortsList().stream()
-            .filter(port -> !Endpoints.isHostMode(port) && port.getPublishedPort() != 0)
+            .filter(port -> !ServicePorts.isHostMode(port) && port.getPublishedPort() != 0)
             .map(ServiceViews::port));
   }
 
@@ -135,7 +135,7 @@ record ServiceViews(ViewContext survey) {
     var explained = ServiceExplanation.withoutRefusals(survey.state, service, survey.now);
     var worst =
         standing.tasks.stream()
-            .filter(rated -> Conditions.isBad(rated.condition()) && !Updates.isPaused(service))
+            .filter(rated -> Conditions.isBad(rated.condition()) && !UpdateStates.isPaused(service))
             .min(Comparator.comparingInt(rated -> Conditions.rank(rated.condition())))
             .map(ServiceCondition.Rated::task);
     var text = explained.getSentences(Math.min(1, explained.getSentencesCount() - 1));
@@ -163,8 +163,8 @@ record ServiceViews(ViewContext survey) {
             .setExplanation(explanation(service))
             .setCanRollBack(service.hasPreviousSpec())
             .setCanPromote(
-                Updates.isRolling(service)
-                    && !Updates.isRollingBack(service)
+                UpdateStates.isRolling(service)
+                    && !UpdateStates.isRollingBack(service)
                     && Canary.isInForce(service))
             .setHasImage(RuntimeKind.of(spec.getTaskTemplate()).hasImage())
             .addAllFacts(SettingsText.of(survey.state, survey.sight.redacted(service)))
@@ -218,7 +218,7 @@ record ServiceViews(ViewContext survey) {
           case UPDATE_STATE_ROLLBACK_COMPLETED -> "rolled back";
           case UPDATE_STATE_COMPLETED, UPDATE_STATE_UNSPECIFIED, UNRECOGNIZED -> "completed";
         };
-    var isOver = !Updates.isRolling(service) && !Updates.isPaused(service);
+    var isOver = !UpdateStates.isRolling(service) && !UpdateStates.isPaused(service);
     return Rollout.newBuilder()
         .setKind("service")
         .setName(service.getSpec().getName())

@@ -1,10 +1,10 @@
 package dev.skein.manager.dashboard;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -48,8 +48,8 @@ record TaskViews(ViewContext survey) {
 
   /// Whether the task fills its slot, or is still stopping.
   private boolean isPresent(Service service, Task task) {
-    return (TaskStates.wantsToRun(task) && Jobs.isPresent(service, task))
-        || Lineage.mayStillRun(task, survey.state);
+    return (TaskStates.wantsToRun(task) && JobRuns.isPresent(service, task))
+        || SlotHistory.mayStillRun(task, survey.state);
   }
 
   private ResultPage.Entry<TaskRow> entry(ServiceCondition standing, Task task) {
@@ -129,7 +129,7 @@ record TaskViews(ViewContext survey) {
         || !Conditions.isBad(standing.conditionOf(task))) {
       return "";
     }
-    var error = Jobs.isComplete(crashed) ? "exit code 0" : crashed.getStatus().getErr();
+    var error = JobRuns.isComplete(crashed) ? "exit code 0" : crashed.getStatus().getErr();
     return (task.getRestarts() == 1
             ? "was restarted"
             : "was restarted " + task.getRestarts() + " times")

@@ -1,5 +1,6 @@
 package dev.skein.manager.fact;
 
+import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.Cidr;
 import dev.skein.model.Defaults;
 import dev.skein.model.Networks;
@@ -136,7 +137,7 @@ public final class NetworkCatalog {
 
   /// Whether the service publishes a port through the routing mesh.
   public static boolean needsIngress(ServiceSpec spec) {
-    return !spec.getEndpointSpec().getPortsList().stream().allMatch(Endpoints::isHostMode);
+    return !spec.getEndpointSpec().getPortsList().stream().allMatch(ServicePorts::isHostMode);
   }
 
   /// The ids of the services, tasks and nodes that hold addresses in a network, with repetitions.

@@ -1,8 +1,8 @@
 package dev.skein.manager.plan;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.fact.Lineages;
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Task;
@@ -25,7 +25,7 @@ public final class Dirty {
   private boolean stacks;
   private boolean volumeJobs;
   private boolean everything;
-  private final Lineages lineages = new Lineages();
+  private final SlotHistories lineages = new SlotHistories();
 
   /// Marks everything in the state: for a new leader, or after missed commits.
   public static Dirty everythingIn(ClusterState state) {
@@ -184,7 +184,7 @@ public final class Dirty {
 
   /// The lineages of the state being planned on. Its differences from the state of the last call
   /// must have been marked.
-  public Lineages lineages(ClusterState state) {
+  public SlotHistories lineages(ClusterState state) {
     return lineages.in(state);
   }
 }

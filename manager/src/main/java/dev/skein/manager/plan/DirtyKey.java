@@ -1,6 +1,6 @@
 package dev.skein.manager.plan;
 
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.Slot;
 
 /// Something to examine again.
 public sealed interface DirtyKey {

@@ -1,6 +1,6 @@
 package dev.skein.manager.plan;
 
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Network;

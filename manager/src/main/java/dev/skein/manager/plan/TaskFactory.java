@@ -1,8 +1,8 @@
 package dev.skein.manager.plan;
 
-import dev.skein.manager.fact.Endpoints;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -27,9 +27,9 @@ public final class TaskFactory {
   public Task.Builder create(
       Service service, Slot slot, long specVersion, TaskState desired, Instant now) {
     var allocated =
-        Endpoints.isAllocated(service) && Endpoints.overlays(service, specVersion).isEmpty();
+        ServicePorts.isAllocated(service) && ServicePorts.overlays(service, specVersion).isEmpty();
     var task = Task.newBuilder();
-    if (Jobs.isJob(service)) {
+    if (JobRuns.isJob(service)) {
       task.setJobIteration(Version.newBuilder().setIndex(slot.iteration()));
     }
     return task.setId(ids.next())

@@ -1,8 +1,8 @@
 package dev.skein.manager.query;
 
-import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Updates;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.metrics.Metrics;
@@ -172,7 +172,7 @@ public final class ClusterMetrics {
       Metrics metrics, Service service, ServiceStatus status, String... labels) {
     metrics.gauge(
         "skein_service_running_tasks", "Tasks that run.", status.getRunningTasks(), labels);
-    if (!Jobs.isJob(service)) {
+    if (!JobRuns.isJob(service)) {
       metrics.gauge(
           "skein_service_desired_tasks",
           "Tasks that should run. Not for jobs.",
@@ -182,7 +182,7 @@ public final class ClusterMetrics {
     metrics.flag(
         "skein_service_update_paused",
         "Whether failures have paused an update or a rollback.",
-        Updates.isPaused(service),
+        UpdateStates.isPaused(service),
         labels);
   }
 

@@ -3,8 +3,8 @@ package dev.skein.manager.query;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Defaults;
@@ -119,7 +119,7 @@ final class Events {
             .putAttributes("job", word(job.getType(), "VOLUME_JOB_TYPE_"))
             .putAttributes("state", word(job.getPhase(), "VOLUME_JOB_PHASE_"));
     if (Migrations.is(job)) {
-      event.putAttributes("name", Services.replicaName(commit.after(), job.getTaskId()));
+      event.putAttributes("name", ServiceStates.replicaName(commit.after(), job.getTaskId()));
       event.putAttributes("task.id", job.getTaskId());
     }
     return job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED

@@ -2,11 +2,11 @@ package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -116,7 +116,8 @@ public final class ObjectView {
 
   /// Adds the next run of a scheduled job.
   public static Service service(Service service) {
-    var next = Jobs.isScheduled(service) && !service.getStopped() ? Jobs.nextDue(service) : null;
+    var next =
+        JobRuns.isScheduled(service) && !service.getStopped() ? JobRuns.nextDue(service) : null;
     if (next == null) {
       return service;
     }
@@ -201,8 +202,8 @@ public final class ObjectView {
     var completed = 0;
     var desired = 0;
     for (var task : state.tasksOfService(service.getId())) {
-      var present = Jobs.isPresent(service, task);
-      if (!present && !Jobs.goesOn(service, task)) {
+      var present = JobRuns.isPresent(service, task);
+      if (!present && !JobRuns.goesOn(service, task)) {
         continue;
       }
       var observed = task.getStatus().getState();
@@ -212,12 +213,12 @@ public final class ObjectView {
         completed++;
       }
       if (task.getDesiredState() == TaskState.TASK_STATE_RUNNING
-          && !(Jobs.isJob(service) && Jobs.isComplete(task))
+          && !(JobRuns.isJob(service) && JobRuns.isComplete(task))
           && !Slot.of(task).isNowhere()) {
         desired++;
       }
     }
-    if (Services.isHalted(service)) {
+    if (ServiceStates.isHalted(service)) {
       return ServiceStatus.newBuilder().setRunningTasks(running).build();
     }
     return ServiceStatus.newBuilder()

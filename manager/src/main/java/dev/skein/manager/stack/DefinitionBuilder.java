@@ -1,9 +1,9 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.ShippedMounts;
-import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.service.admission.OfflineSpecCheck;
+import dev.skein.manager.service.admission.RelativeBindMounts;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -109,11 +109,11 @@ final class DefinitionBuilder {
     }
     var remaining = services.values().stream().map(StackService::getSpec).toList();
     removals.forEach(key -> warnings.addAll(OrphanedServices.dataLeft(state, key, remaining)));
-    if (services.size() > SpecCheck.STACK_SERVICES) {
+    if (services.size() > OfflineSpecCheck.STACK_SERVICES) {
       problems.add(
           "stack " + name,
           "%d services exceed the limit of %d"
-              .formatted(services.size(), SpecCheck.STACK_SERVICES));
+              .formatted(services.size(), OfflineSpecCheck.STACK_SERVICES));
       return;
     }
     chosen.values().forEach(each -> checkDependencies(each, services));
@@ -246,7 +246,8 @@ final class DefinitionBuilder {
   }
 
   private StackService defined(StackService given) {
-    var labelled = SpecCheck.tidied(given.getSpec()).toBuilder().putLabels(Stacks.LABEL, name);
+    var labelled =
+        OfflineSpecCheck.tidied(given.getSpec()).toBuilder().putLabels(Stacks.LABEL, name);
     labelled.getTaskTemplateBuilder().clearForceUpdate();
     var own = definition.build();
     var spec =
@@ -261,7 +262,7 @@ final class DefinitionBuilder {
     var running = state.serviceByName(spec.getName());
     if (running != null) {
       var kept = new ArrayList<String>();
-      spec = ShippedMounts.kept(running.getSpec(), spec, false, kept);
+      spec = RelativeBindMounts.kept(running.getSpec(), spec, false, kept);
       spec = DefinitionMapper.withRunningImage(spec, running);
       kept.forEach(each -> warnings.add("service " + labelled.getName() + ": " + each));
     }

@@ -1,14 +1,14 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.plan.reconcile.ReconcilePlanner;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.reconcile.ReconcilePlanner;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.model.Defaults;
@@ -305,16 +305,17 @@ final class DeploymentDryRun {
                 .setSpecVersion(running.getSpecVersion() + 1)
                 .build());
     var runsAgain =
-        Jobs.iteration(after) != Jobs.iteration(running) && !after.getJobStatus().getWaiting();
+        JobRuns.iteration(after) != JobRuns.iteration(running)
+            && !after.getJobStatus().getWaiting();
     var surplus = ReconcilePlanner.surplus(scratch.state(), after);
     var names = new LinkedHashSet<String>();
     for (var task : before.tasksOfService(running.getId())) {
       var isOutdated =
-          Jobs.isJob(running)
+          JobRuns.isJob(running)
               ? runsAgain
               : !revisions.isUpToDate(task, before.node(task.getNodeId()))
                   && !surplus.contains(Slot.of(task));
-      if (TaskStates.wantsToRun(task) && Jobs.isPresent(running, task) && (all || isOutdated)) {
+      if (TaskStates.wantsToRun(task) && JobRuns.isPresent(running, task) && (all || isOutdated)) {
         var node = before.node(task.getNodeId());
         names.add(
             spec.getName()

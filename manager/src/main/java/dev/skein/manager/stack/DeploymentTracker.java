@@ -6,8 +6,8 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_VERIFYING;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.model.GoDuration;
@@ -125,7 +125,7 @@ final class DeploymentTracker {
     return state.services().values().stream()
         .filter(each -> each.getPendingDelete() && each.getSpec().getName().equals(name))
         .flatMap(each -> state.tasksOfService(each.getId()).stream())
-        .anyMatch(task -> Lineage.mayStillRun(task, state));
+        .anyMatch(task -> SlotHistory.mayStillRun(task, state));
   }
 
   private boolean wasReplaced(String name) {
@@ -191,7 +191,7 @@ final class DeploymentTracker {
           .status()
           .setState(STACK_SERVICE_STATE_FAILED)
           .setMessage(
-              ended != null && Jobs.isComplete(ended)
+              ended != null && JobRuns.isComplete(ended)
                   ? "its task has exited with code 0 and was restarted %d times: write `restart: on-failure` if it is to run once, or else give it a command that stays"
                       .formatted(next.getRestarts())
                   : "its task has failed %d times%s"

@@ -1,6 +1,6 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -52,7 +52,7 @@ final class OrphanedServices {
             other ->
                 other.getPendingDelete()
                     ? state.tasksOfService(other.getId()).stream()
-                        .anyMatch(task -> Lineage.mayStillRun(task, state))
+                        .anyMatch(task -> SlotHistory.mayStillRun(task, state))
                     : revision.getRemovalsList().contains(other.getSpec().getName()))
         .filter(other -> stackOf(other.getSpec()).equals(stackOf(wanted)))
         .filter(other -> handedOver(state, other, wanted) != null)

@@ -3,10 +3,10 @@ package dev.skein.manager.stack;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Config;
@@ -109,7 +109,7 @@ final class ResourceSteps {
         continue;
       }
       var spec = service.getSpec().toBuilder().setTaskTemplate(task);
-      if (Jobs.isJob(service)) {
+      if (JobRuns.isJob(service)) {
         trial.update(Kinds.SERVICE, service.toBuilder().setSpec(spec).build());
       } else {
         var update = UpdateServiceRequest.newBuilder().setRef(service.getId()).setSpec(spec);

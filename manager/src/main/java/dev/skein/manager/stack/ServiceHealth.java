@@ -1,10 +1,10 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
-import dev.skein.manager.query.explain.Convergence;
+import dev.skein.manager.service.query.Convergence;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ConvergenceRequest;
@@ -45,7 +45,7 @@ final class ServiceHealth {
     var revisions = new ServiceRevisions(service);
     this.tasks =
         state.tasksOfService(service.getId()).stream()
-            .filter(task -> Jobs.isPresent(service, task))
+            .filter(task -> JobRuns.isPresent(service, task))
             .filter(task -> revisions.isUpToDate(task, state.node(task.getNodeId())))
             .toList();
   }
@@ -84,12 +84,12 @@ final class ServiceHealth {
     if (state() != StackServiceState.STACK_SERVICE_STATE_DONE || service.getStopped()) {
       return convergence.getMessage();
     }
-    if (Jobs.isJob(service)) {
-      var isSkipped = service.getJobStatus().getWaiting() && !Jobs.isScheduled(service);
+    if (JobRuns.isJob(service)) {
+      var isSkipped = service.getJobStatus().getWaiting() && !JobRuns.isScheduled(service);
       return isSkipped ? "job is not run again" : convergence.getMessage();
     }
     var isOver = convergence.getWantedTasks() > 0 && convergence.getAchievedTasks() == 0;
-    return isOver && tasks.stream().anyMatch(Jobs::isComplete)
+    return isOver && tasks.stream().anyMatch(JobRuns::isComplete)
         ? "exited with code 0"
         : convergence.getMessage();
   }
@@ -102,7 +102,7 @@ final class ServiceHealth {
   /// Whether each slot has started a task, which may not be healthy, or may have ended since.
   boolean hasStarted() {
     var started = tasks.stream().filter(ServiceHealth::hasStarted).map(Slot::of).distinct().count();
-    return started > 0 && started >= (Jobs.isJob(service) ? 1 : convergence.getWantedTasks());
+    return started > 0 && started >= (JobRuns.isJob(service) ? 1 : convergence.getWantedTasks());
   }
 
   private static boolean hasStarted(Task task) {
@@ -115,13 +115,13 @@ final class ServiceHealth {
   /// Whether all its work is done, and no task is left to run.
   boolean hasCompleted() {
     return state() == StackServiceState.STACK_SERVICE_STATE_DONE
-        && (Jobs.isJob(service) || tasks.stream().noneMatch(TaskStates::isLive));
+        && (JobRuns.isJob(service) || tasks.stream().noneMatch(TaskStates::isLive));
   }
 
   /// Whether the service has gone back from the spec that a deployment gave it.
   boolean wasRolledBack() {
     return service.getSpecVersion() > service.getDeployment().getSpecVersion()
-        && (Updates.isRollingBack(service)
+        && (UpdateStates.isRollingBack(service)
             || service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED);
   }
 
@@ -163,7 +163,7 @@ final class ServiceHealth {
                 .filter(task -> task.getSpecVersion() == service.getDeployment().getSpecVersion())
             : tasks.stream();
     return candidates
-        .filter(task -> TaskStates.hasFailed(task) || Jobs.isComplete(task))
+        .filter(task -> TaskStates.hasFailed(task) || JobRuns.isComplete(task))
         .max(
             Comparator.comparing(TaskStates::hasFailed)
                 .thenComparing(Task::getCreatedAt, Times::compare))

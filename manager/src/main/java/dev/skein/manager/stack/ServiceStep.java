@@ -2,14 +2,14 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.admission.ShippedMounts;
-import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.TaskContent;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.RelativeBindMounts;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.TaskChangeRules;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.state.Repositories;
@@ -94,14 +94,14 @@ final class ServiceStep {
       action = Action.RECREATE;
       return;
     }
-    spec = keeping(present, ShippedMounts.kept(present, spec, false, keptBinds));
+    spec = keeping(present, RelativeBindMounts.kept(present, spec, false, keptBinds));
     spec = RouteLabels.expected(level, present, spec);
     var health = new ServiceHealth(state, running, now);
     var follows =
         wanted.getDependsOnList().stream()
             .anyMatch(each -> each.getRestart() && replaced.test(each.getService()));
     if (!replacesTasks()
-        && ((follows && !Jobs.isScheduled(running) && !skipsRun())
+        && ((follows && !JobRuns.isScheduled(running) && !skipsRun())
             || (hasEnded(health, running) && !hasCompletedBefore()))) {
       var forced = spec.toBuilder();
       forced.getTaskTemplateBuilder().setForceUpdate(spec.getTaskTemplate().getForceUpdate() + 1);
@@ -118,7 +118,7 @@ final class ServiceStep {
           SpecDiff.change("RegistryAuth", login == null ? null : "(a login)", "(a new login)"));
     }
     action =
-        !fields.isEmpty() || Updates.isPaused(running)
+        !fields.isEmpty() || UpdateStates.isPaused(running)
             ? Action.UPDATE
             : isHealthy(health) ? Action.NONE : Action.WATCH;
   }
@@ -152,7 +152,7 @@ final class ServiceStep {
   /// Whether tasks have failed and nothing replaces them.
   private static boolean hasEnded(ServiceHealth health, Service service) {
     return health.state() == StackServiceState.STACK_SERVICE_STATE_FAILED
-        && (!Updates.isPaused(service) || health.hasGivenUp());
+        && (!UpdateStates.isPaused(service) || health.hasGivenUp());
   }
 
   /// Tasks that run need no monitoring, unless the deployment before has not seen them through.
@@ -191,7 +191,8 @@ final class ServiceStep {
   /// Whether all tasks are new after the step.
   boolean replacesTasks() {
     return !skipsRun()
-        && !TaskContent.isSame(TaskContent.revision(present), TaskContent.revision(spec));
+        && !TaskChangeRules.isSame(
+            TaskChangeRules.revision(present), TaskChangeRules.revision(spec));
   }
 
   /// A job or a service that has completed for the restored revision gets its spec back, and does

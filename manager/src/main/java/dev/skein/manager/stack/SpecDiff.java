@@ -6,7 +6,7 @@ import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
-import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.model.GoDuration;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Ports;
@@ -93,7 +93,7 @@ final class SpecDiff {
         && after instanceof ServiceSpec next
         && old.getEndpointSpec().getPortsCount() > 0
         && next.getEndpointSpec().getPortsCount() > 1
-        && TaskContent.usesFirstPort(next.getTaskTemplate())) {
+        && TaskChangeRules.usesFirstPort(next.getTaskTemplate())) {
       was.put(FIRST_PORT, key(old.getEndpointSpec().getPorts(0), 0));
       is.put(FIRST_PORT, key(next.getEndpointSpec().getPorts(0), 0));
     }

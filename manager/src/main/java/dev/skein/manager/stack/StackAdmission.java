@@ -4,9 +4,9 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.plan.schedule.SharedVolumeAffinity;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.model.ImageName;
@@ -145,7 +145,7 @@ public final class StackAdmission {
       var spec = service.getSpec();
       if (request.getOnlyCount() == 0 || request.getOnlyList().contains(spec.getName())) {
         deployer.checkName(Kinds.SERVICE, name, spec.getName());
-        deployer.checkAsked(SpecCheck.tidied(spec));
+        deployer.checkAsked(OfflineSpecCheck.tidied(spec));
       }
     }
     for (var network : content.getNetworksList()) {

@@ -1,7 +1,7 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Services;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Features;
 import dev.skein.model.TaskStates;
@@ -71,10 +71,10 @@ final class StackHistories {
     for (var service : Stacks.members(state, Kinds.SERVICE, stack.getSpec().getName()).values()) {
       var tasks =
           state.tasksOfService(service.getId()).stream().filter(TaskStates::wantsToRun).toList();
-      if (!Jobs.isJob(service)
+      if (!JobRuns.isJob(service)
           && service.getSpecVersion() == service.getDeployment().getSpecVersion()
           && !tasks.isEmpty()
-          && tasks.stream().allMatch(task -> Services.hasCompleted(service, task))) {
+          && tasks.stream().allMatch(task -> ServiceStates.hasCompleted(service, task))) {
         names.add(service.getSpec().getName());
       }
     }

@@ -5,7 +5,6 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
@@ -15,6 +14,7 @@ import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.Wake;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.Ports;
@@ -307,8 +307,8 @@ public final class StackPlanner implements Planner {
           .filter(port -> Ports.protocol(port) == Ports.protocol(taken))
           .anyMatch(
               port ->
-                  !Endpoints.isHostMode(port)
-                      || !Endpoints.isHostMode(taken)
+                  !ServicePorts.isHostMode(port)
+                      || !ServicePorts.isHostMode(taken)
                       || (isRemoval(holder) && step.action() != ServiceStep.Action.WATCH));
     }
 

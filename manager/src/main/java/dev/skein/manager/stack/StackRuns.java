@@ -2,9 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
@@ -12,6 +10,8 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -270,7 +270,7 @@ final class StackRuns {
     var task =
         scope.redacted(new WaitReasons(scope.state()).explained(ExecTarget.ofRun(scope, id)));
     var status = task.getStatus().toBuilder();
-    if (!TaskStates.isTerminal(status.getState()) && Lineage.isLost(task, scope.state())) {
+    if (!TaskStates.isTerminal(status.getState()) && SlotHistory.isLost(task, scope.state())) {
       status.setState(TaskState.TASK_STATE_ORPHANED).setErr("its node is down");
     }
     return RunStatus.newBuilder()

@@ -1,13 +1,13 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.Canary;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.Canary;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.TaskStates;
@@ -90,7 +90,7 @@ final class StopStartSteps {
           ? status(name, StackServiceState.STACK_SERVICE_STATE_DONE, "stopped")
           : waiting(name, "its tasks to end");
     }
-    if (Canary.isInForce(service) && Updates.isRolling(service)) {
+    if (Canary.isInForce(service) && UpdateStates.isRolling(service)) {
       throw Rejection.precondition(
           "service %s has canaries, and a start would give all replicas their version: promote it"
               + " or roll it back first",
@@ -119,19 +119,19 @@ final class StopStartSteps {
   private boolean isDown(Service service) {
     return service.getStopped()
         && state.tasksOfService(service.getId()).stream()
-            .noneMatch(task -> Lineage.mayStillRun(task, state));
+            .noneMatch(task -> SlotHistory.mayStillRun(task, state));
   }
 
   private StackServiceStatus start(Service service) {
     var name = service.getSpec().getName();
-    if (request.getRerun() && !Jobs.isJob(service) && changes.isEmpty()) {
+    if (request.getRerun() && !JobRuns.isJob(service) && changes.isEmpty()) {
       tasks(service)
-          .filter(task -> Services.hasCompleted(service, task))
+          .filter(task -> ServiceStates.hasCompleted(service, task))
           .filter(task -> Times.instant(task.getCreatedAt()).isBefore(now))
           .limit(Limits.CHANGES_PER_SET - 1)
           .forEach(
               task -> changes.add(ChangeSets.desire(task.getId(), TaskState.TASK_STATE_SHUTDOWN)));
-      if (Services.isSkipped(service)) {
+      if (ServiceStates.isSkipped(service)) {
         changes.add(ChangeSets.update(service.toBuilder().clearCompletedVersion().build()));
       }
     }

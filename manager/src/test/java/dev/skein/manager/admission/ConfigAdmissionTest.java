@@ -9,6 +9,7 @@ import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.reap.VersionPlanner;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.FileReferenceRules;
 import dev.skein.model.Features;
 import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Change;

@@ -52,23 +52,23 @@ public final class Specs {
         .build();
   }
 
-  static ServiceSpec publishing(String name, PortConfig... ports) {
+  public static ServiceSpec publishing(String name, PortConfig... ports) {
     return named(name).toBuilder()
         .setEndpointSpec(EndpointSpec.newBuilder().addAllPorts(List.of(ports)))
         .build();
   }
 
-  static PortConfig ingress(int published, int target) {
+  public static PortConfig ingress(int published, int target) {
     return PortConfig.newBuilder().setPublishedPort(published).setTargetPort(target).build();
   }
 
-  static PortConfig host(int published, int target) {
+  public static PortConfig host(int published, int target) {
     return ingress(published, target).toBuilder()
         .setPublishMode(PublishMode.PUBLISH_MODE_HOST)
         .build();
   }
 
-  static PortConfig udp(PortConfig port) {
+  public static PortConfig udp(PortConfig port) {
     return port.toBuilder().setProtocol(Protocol.PROTOCOL_UDP).build();
   }
 

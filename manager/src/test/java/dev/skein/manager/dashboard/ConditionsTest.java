@@ -15,7 +15,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.query.explain.ServiceExplanation;
+import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DrainPreview.Step;

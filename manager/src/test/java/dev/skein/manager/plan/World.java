@@ -3,10 +3,10 @@ package dev.skein.manager.plan;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.loop.Planners;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -175,7 +175,7 @@ public final class World {
   public World create(ServiceSpec.Builder spec) {
     var service = aService(spec).toBuilder();
     if (Mode.of(spec.build()).isJob()) {
-      Jobs.begin(service, now);
+      JobRuns.begin(service, now);
     }
     change(ChangeSets.create(service.build()));
     return this;
@@ -197,7 +197,7 @@ public final class World {
     var service = service(name);
     var spec = edit.apply(service.getSpec().toBuilder()).build();
     var updated = service.toBuilder().setSpec(spec).clearUpdateStatus();
-    if (TaskContent.isNewRevision(service.getSpec(), spec)) {
+    if (TaskChangeRules.isNewRevision(service.getSpec(), spec)) {
       updated
           .setPreviousSpec(service.getSpec())
           .setPreviousSpecVersion(service.getSpecVersion())
@@ -205,7 +205,7 @@ public final class World {
           .setSpecVersion(service.getSpecVersion() + 1);
     }
     if (Mode.of(spec).isJob()) {
-      Jobs.respecify(service, updated, now);
+      JobRuns.respecify(service, updated, now);
     }
     change(ChangeSets.update(updated.build()));
     return this;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.plan.schedule.WaitReasons;
-import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.TaskStates;

@@ -15,8 +15,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.service.state.JobRuns;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.ObjectKind;
@@ -187,10 +187,10 @@ class StackPlannerTest extends StackWorld {
     assertThat(names()).containsExactly("migrate");
 
     deployed();
-    assertThat(Jobs.iteration(service("migrate"))).isEqualTo(1);
+    assertThat(JobRuns.iteration(service("migrate"))).isEqualTo(1);
     container("web").addEnv("A=1");
     assertThat(lines(deployed())).containsExactly("UPDATE web");
-    assertThat(Jobs.iteration(service("migrate"))).isEqualTo(1);
+    assertThat(JobRuns.iteration(service("migrate"))).isEqualTo(1);
   }
 
   @Test
@@ -279,7 +279,7 @@ class StackPlannerTest extends StackWorld {
     world.settle();
     assertThat(names()).isEmpty();
     finish();
-    assertThat(Jobs.isJob(service("work"))).isTrue();
+    assertThat(JobRuns.isJob(service("work"))).isTrue();
   }
 
   @Test

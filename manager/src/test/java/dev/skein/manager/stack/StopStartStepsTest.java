@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.StackServiceState;

@@ -6,11 +6,11 @@ import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
-import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
+import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.Repositories;

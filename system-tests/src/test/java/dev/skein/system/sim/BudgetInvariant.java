@@ -2,10 +2,10 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.fact.DisruptionBudget;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
@@ -94,7 +94,7 @@ final class BudgetInvariant {
   }
 
   private static boolean isDown(Slot slot, ClusterState state) {
-    var filling = Lineage.of(state, slot).filling();
+    var filling = SlotHistory.of(state, slot).filling();
     return filling.stream().anyMatch(task -> !TaskStates.isTerminal(task.getStatus().getState()))
         && filling.stream().noneMatch(task -> DisruptionBudget.isAvailable(task, state));
   }

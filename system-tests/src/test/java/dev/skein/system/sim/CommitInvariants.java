@@ -1,11 +1,11 @@
 package dev.skein.system.sim;
 
 import com.google.errorprone.annotations.FormatMethod;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.plan.restart.RestartPlanner;
 import dev.skein.manager.plan.schedule.HostPort;
+import dev.skein.manager.service.restart.RestartPlanner;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Routes;
@@ -109,7 +109,7 @@ final class CommitInvariants {
 
   private static void onlyWhatIsOverIsRemoved(Task task, ClusterState before) {
     require(
-        !Lineage.mayStillRun(task, before) || changedLately(task, before),
+        !SlotHistory.mayStillRun(task, before) || changedLately(task, before),
         "task %s was removed while %s and desired %s",
         task.getId(),
         task.getStatus().getState(),
@@ -152,7 +152,7 @@ final class CommitInvariants {
     if (service == null) {
       return;
     }
-    var filling = Lineage.of(state, slot).filling();
+    var filling = SlotHistory.of(state, slot).filling();
     var isMoved = filling.stream().anyMatch(task -> !task.getMovedFrom().isEmpty());
     var most = isStartFirst(service) || isMoved ? 2 : 1;
     require(
@@ -188,7 +188,7 @@ final class CommitInvariants {
       require(
           other.getId().equals(task.getId())
               || goesOnInItsOwnRun(other, task, service)
-              || !Lineage.mayStillRun(other, state)
+              || !SlotHistory.mayStillRun(other, state)
               || changedLately(other, state),
           "task %s may start beside %s, which is %s",
           task.getId(),
@@ -198,9 +198,9 @@ final class CommitInvariants {
   }
 
   private static boolean goesOnInItsOwnRun(Task other, Task task, Service job) {
-    return Jobs.iteration(other) != Jobs.iteration(task)
+    return JobRuns.iteration(other) != JobRuns.iteration(task)
         && TaskStates.wantsToRun(other)
-        && Jobs.goesOn(job, other);
+        && JobRuns.goesOn(job, other);
   }
 
   private static void startsOnlyAfterItsDelay(@Nullable Task before, Task task) {
@@ -223,7 +223,7 @@ final class CommitInvariants {
       var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
       if (revision != null
           && !TaskStates.isTerminal(task.getStatus().getState())
-          && !Lineage.wasNeverAssigned(task)) {
+          && !SlotHistory.wasNeverAssigned(task)) {
         memory += Vms.reservations(revision.getTask()).getMemoryBytes();
       }
     }
@@ -241,7 +241,7 @@ final class CommitInvariants {
       var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
       if (revision == null
           || TaskStates.isTerminal(task.getStatus().getState())
-          || Lineage.wasNeverAssigned(task)) {
+          || SlotHistory.wasNeverAssigned(task)) {
         continue;
       }
       for (var port : HostPort.of(revision.getEndpoint())) {

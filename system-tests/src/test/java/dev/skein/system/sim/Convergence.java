@@ -1,11 +1,11 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.duty.autoscale.AutoscaleCore;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.service.autoscale.AutoscaleCore;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.NodeState;
@@ -80,7 +80,7 @@ final class Convergence {
 
   private @Nullable String whyNot(Task task, Service service, ServiceRevisions revisions) {
     var status = task.getStatus().getState();
-    if (Slot.of(task).isOfGlobalService() && Lineage.isLost(task, cluster.state())) {
+    if (Slot.of(task).isOfGlobalService() && SlotHistory.isLost(task, cluster.state())) {
       // The task waits for its node to come back.
       return null;
     }
@@ -89,16 +89,16 @@ final class Convergence {
       return null;
     }
     if (!TaskStates.wantsToRun(task)) {
-      return TaskStates.isTerminal(status) || Lineage.isLost(task, cluster.state())
+      return TaskStates.isTerminal(status) || SlotHistory.isLost(task, cluster.state())
           ? null
           : "is not wanted but " + status;
     }
     if (TaskStates.isTerminal(status)) {
-      return mayStayEnded(revisions, task) || (Jobs.isJob(service) && Jobs.isComplete(task))
+      return mayStayEnded(revisions, task) || (JobRuns.isJob(service) && JobRuns.isComplete(task))
           ? null
           : "ended " + status + " and is not replaced";
     }
-    if (Lineage.wasNeverAssigned(task)) {
+    if (SlotHistory.wasNeverAssigned(task)) {
       if (!isExplained(task)) {
         return "is " + status + " without a reason";
       }
@@ -107,7 +107,7 @@ final class Convergence {
           ? null
           : "waits though it asks for nothing special";
     }
-    if (status != TaskState.TASK_STATE_RUNNING || Jobs.isJob(service)) {
+    if (status != TaskState.TASK_STATE_RUNNING || JobRuns.isJob(service)) {
       return "is " + status + ", desired " + task.getDesiredState();
     }
     return revisions.isUpToDate(task, cluster.state().node(task.getNodeId()))
@@ -120,14 +120,14 @@ final class Convergence {
   /// An update that tolerates failures keeps the old task if the restart policy does not allow
   /// another attempt with the new one.
   private boolean isSucceededByOneThatStaysEnded(Task task, ServiceRevisions revisions) {
-    var last = Lineage.of(cluster.state(), Slot.of(task)).filling().getLast();
+    var last = SlotHistory.of(cluster.state(), Slot.of(task)).filling().getLast();
     return !last.getId().equals(task.getId())
         && TaskStates.isTerminal(last.getStatus().getState())
         && mayStayEnded(revisions, last);
   }
 
   private boolean isExplained(Task task) {
-    return Lineage.wasNeverAssigned(task)
+    return SlotHistory.wasNeverAssigned(task)
         && !new WaitReasons(cluster.state()).explained(task).getStatus().getErr().isEmpty();
   }
 
@@ -154,7 +154,7 @@ final class Convergence {
       var starting = new TreeSet<String>();
       for (var task : cluster.state().tasksOfNode(worker.id())) {
         var state = task.getStatus().getState();
-        if (Lineage.isLost(task, cluster.state())) {
+        if (SlotHistory.isLost(task, cluster.state())) {
           continue;
         }
         if (state == TaskState.TASK_STATE_RUNNING) {

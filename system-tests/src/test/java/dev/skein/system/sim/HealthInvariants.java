@@ -2,8 +2,8 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.plan.restart.RestartDecision;
+import dev.skein.manager.service.restart.RestartDecision;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;

@@ -2,13 +2,13 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
@@ -84,9 +84,10 @@ final class IdleInvariants {
     for (var node : state.nodes().values()) {
       if (requirements.refusalOf(node) == null) {
         require(
-            !Lineage.of(
+            !SlotHistory.of(
                     state,
-                    Slot.ofNode(service.getId(), node.getId()).inIteration(Jobs.iteration(service)))
+                    Slot.ofNode(service.getId(), node.getId())
+                        .inIteration(JobRuns.iteration(service)))
                 .filling()
                 .isEmpty(),
             "global service %s has no task on node %s",

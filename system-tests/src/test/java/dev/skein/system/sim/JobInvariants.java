@@ -2,10 +2,10 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.plan.restart.RestartDecision;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.restart.RestartDecision;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -29,9 +29,9 @@ final class JobInvariants {
           && before == null
           && after != null) {
         var job = commit.after().service(after.getServiceId());
-        if (job != null && Jobs.isJob(job) && Jobs.goesOn(job, after)) {
+        if (job != null && JobRuns.isJob(job) && JobRuns.goesOn(job, after)) {
           whatCompletedIsNotRunAgain(after, job, commit.before());
-          noMoreRunThanMay(job, Jobs.iteration(after), commit.after());
+          noMoreRunThanMay(job, JobRuns.iteration(after), commit.after());
         }
       }
     }
@@ -45,9 +45,9 @@ final class JobInvariants {
               .plus(CommitInvariants.RACE)
               .isBefore(Times.instant(task.getCreatedAt()));
       require(
-          !(Jobs.isComplete(other)
+          !(JobRuns.isComplete(other)
               && TaskStates.wantsToRun(other)
-              && Jobs.iteration(other) == Jobs.iteration(task)
+              && JobRuns.iteration(other) == JobRuns.iteration(task)
               && known),
           "task %s runs again what task %s of job %s has completed",
           task.getId(),
@@ -74,17 +74,17 @@ final class JobInvariants {
   static void runsAsManyAsItMay(Service job, ClusterState state) {
     for (var task : state.tasksOfService(job.getId())) {
       require(
-          !TaskStates.wantsToRun(task) || Jobs.goesOn(job, task),
+          !TaskStates.wantsToRun(task) || JobRuns.goesOn(job, task),
           "task %s of iteration %d of job %s is desired %s, though that run does not go on",
           task.getId(),
-          Jobs.iteration(task),
+          JobRuns.iteration(task),
           job.getSpec().getName(),
           task.getDesiredState());
     }
     if (job.getJobStatus().getWaiting()) {
       return;
     }
-    var iteration = Jobs.iteration(job);
+    var iteration = JobRuns.iteration(job);
     var filled = slots(job, iteration, state, false);
     var total = Defaults.totalCompletions(job.getSpec());
     require(
@@ -105,7 +105,7 @@ final class JobInvariants {
     var slots = new TreeSet<Integer>();
     for (var task : state.tasksOfService(job.getId())) {
       if (TaskStates.wantsToRun(task)
-          && Jobs.iteration(task) == iteration
+          && JobRuns.iteration(task) == iteration
           && !(activeOnly && isOver(task, job))) {
         slots.add(task.getSlot());
       }

@@ -2,10 +2,10 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.fact.DisruptionBudget;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Task;
@@ -61,7 +61,8 @@ final class MoveInvariant {
     }
     var underWay = new HashSet<String>();
     for (var move : cluster.getRearrangement().getMovesList()) {
-      var filling = Lineage.of(state, Slot.numbered(move.getServiceId(), move.getSlot())).filling();
+      var filling =
+          SlotHistory.of(state, Slot.numbered(move.getServiceId(), move.getSlot())).filling();
       if (filling.size() > 1 && filling.getLast().getMovedFrom().equals(move.getTaskId())) {
         underWay.add(move.getTaskId());
       }
@@ -78,7 +79,7 @@ final class MoveInvariant {
     if (successor == null
         || successor.getStatus().getState() == TaskState.TASK_STATE_RUNNING
         || old.getStatus().getState() != TaskState.TASK_STATE_RUNNING
-        || Lineage.isLost(old, state)
+        || SlotHistory.isLost(old, state)
         || mayHaveToLeave(old, state)) {
       return;
     }
@@ -88,7 +89,7 @@ final class MoveInvariant {
   }
 
   private static void doesNotRepeatAFailedMove(Task created, Commit commit, Instant now) {
-    for (var moved : Lineage.of(commit.before(), Slot.of(created)).filling()) {
+    for (var moved : SlotHistory.of(commit.before(), Slot.of(created)).filling()) {
       var successor = successor(moved, commit.before());
       if (successor != null
           && created.getSpecVersion() == moved.getSpecVersion()
@@ -104,7 +105,7 @@ final class MoveInvariant {
   }
 
   private static boolean hasFailed(Task task, ClusterState state) {
-    return TaskStates.isTerminal(task.getStatus().getState()) || Lineage.isLost(task, state);
+    return TaskStates.isTerminal(task.getStatus().getState()) || SlotHistory.isLost(task, state);
   }
 
   private static boolean isReplicaSince(Task task, ClusterState state, Instant time) {
@@ -116,7 +117,7 @@ final class MoveInvariant {
   }
 
   private static @Nullable Task successor(Task old, ClusterState state) {
-    for (var task : Lineage.of(state, Slot.of(old)).filling()) {
+    for (var task : SlotHistory.of(state, Slot.of(old)).filling()) {
       if (task.getMovedFrom().equals(old.getId())) {
         return task;
       }

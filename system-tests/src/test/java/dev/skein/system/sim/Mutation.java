@@ -1,7 +1,6 @@
 package dev.skein.system.sim;
 
 import dev.skein.manager.capacity.rearrange.RearrangePlanner;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
@@ -9,12 +8,13 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.allocate.AllocatePlanner;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.plan.reap.ReapPlanner;
-import dev.skein.manager.plan.reconcile.ReconcilePlanner;
-import dev.skein.manager.plan.reconcile.RunPlanner;
-import dev.skein.manager.plan.restart.EvictPlanner;
-import dev.skein.manager.plan.restart.RestartPlanner;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
-import dev.skein.manager.plan.update.UpdatePlanner;
+import dev.skein.manager.service.reconcile.CronJobPlanner;
+import dev.skein.manager.service.reconcile.ReconcilePlanner;
+import dev.skein.manager.service.restart.EvictPlanner;
+import dev.skein.manager.service.restart.RestartPlanner;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Change;
@@ -121,11 +121,11 @@ enum Mutation {
           })),
 
   A_DUE_RUN_IS_BEGUN_AGAIN_AND_AGAIN(
-      RunPlanner.class,
+      CronJobPlanner.class,
       real -> (state, dirty, now) -> forgettingWhatWasDue(real, state, dirty, now)),
 
   A_RUN_BEGINS_THOUGH_THE_LAST_ONE_GOES_ON(
-      RunPlanner.class,
+      CronJobPlanner.class,
       seeing(
           service -> {
             if (service.getSpec().hasSchedule()) {
@@ -359,7 +359,7 @@ enum Mutation {
       var task = state.task(id);
       if (task != null
           && task.getDesiredState() == TaskState.TASK_STATE_SHUTDOWN
-          && Lineage.mayStillRun(task, state)) {
+          && SlotHistory.mayStillRun(task, state)) {
         changes.add(ChangeSets.remove(Kinds.TASK, id));
       }
     }

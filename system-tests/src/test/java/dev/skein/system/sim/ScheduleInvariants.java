@@ -2,11 +2,11 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.cron.CronException;
-import dev.skein.manager.fact.cron.CronSchedule;
-import dev.skein.manager.plan.reconcile.RunPlanner;
+import dev.skein.manager.service.cron.CronException;
+import dev.skein.manager.service.cron.CronSchedule;
+import dev.skein.manager.service.reconcile.CronJobPlanner;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -33,7 +33,7 @@ final class ScheduleInvariants {
       if (change.of(Kinds.SERVICE) instanceof ObjectChange<Service>(_, var before, var after)
           && before != null
           && after != null
-          && Jobs.isScheduled(before)
+          && JobRuns.isScheduled(before)
           && before.getSpec().equals(after.getSpec())) {
         byItsScheduleAlone(before, after, commit, now);
       }
@@ -42,7 +42,7 @@ final class ScheduleInvariants {
 
   private static void byItsScheduleAlone(
       Service before, Service after, Commit commit, Instant now) {
-    var isBegun = Jobs.iteration(before) != Jobs.iteration(after);
+    var isBegun = JobRuns.iteration(before) != JobRuns.iteration(after);
     var isSkipped = before.getJobStatus().getSkipped() != after.getJobStatus().getSkipped();
     if (!isBegun && !isSkipped) {
       return;
@@ -62,11 +62,11 @@ final class ScheduleInvariants {
         due);
     if (isBegun) {
       require(
-          Jobs.iteration(after) == Jobs.iteration(before) + 1,
+          JobRuns.iteration(after) == JobRuns.iteration(before) + 1,
           "job %s went from iteration %d to %d",
           name,
-          Jobs.iteration(before),
-          Jobs.iteration(after));
+          JobRuns.iteration(before),
+          JobRuns.iteration(after));
       mayBegin(before, commit.before(), Times.instant(after.getUpdatedAt()));
     }
   }
@@ -88,8 +88,8 @@ final class ScheduleInvariants {
       var isBack =
           node != null
               && Times.instant(node.getUpdatedAt()).plus(CommitInvariants.RACE).isAfter(planned);
-      if (Lineage.mayStillRun(task, state) && !isBack) {
-        going.add(Jobs.iteration(task));
+      if (SlotHistory.mayStillRun(task, state) && !isBack) {
+        going.add(JobRuns.iteration(task));
       }
       var isForbidden =
           Defaults.concurrency(job.getSpec().getSchedule())
@@ -101,10 +101,10 @@ final class ScheduleInvariants {
           task.getId(),
           task.getStatus().getState());
       going.removeIf(
-          iteration -> !TaskStates.wantsToRun(task) && iteration == Jobs.iteration(task));
+          iteration -> !TaskStates.wantsToRun(task) && iteration == JobRuns.iteration(task));
     }
     require(
-        !Jobs.allowsSeveral(job) || going.size() < RunPlanner.RUNS_MAX,
+        !JobRuns.allowsSeveral(job) || going.size() < CronJobPlanner.RUNS_MAX,
         "job %s begins a run while iterations %s go on",
         job.getSpec().getName(),
         going);

@@ -2,10 +2,10 @@ package dev.skein.system.sim;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.capacity.stats.ClusterStats;
-import dev.skein.manager.duty.autoscale.AutoscaleCore;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.autoscale.AutoscaleCore;
 import dev.skein.manager.session.dispatch.DispatchEffect;
 import dev.skein.manager.session.dispatch.DispatcherCore;
 import dev.skein.manager.session.dispatch.ProposalOutcome;

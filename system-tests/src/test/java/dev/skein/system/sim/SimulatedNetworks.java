@@ -1,8 +1,8 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.mutation.Mutation.CreateObject;
 import dev.skein.manager.mutation.Mutation.RemoveObject;
+import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.NetworkAttachment;
@@ -76,7 +76,7 @@ final class SimulatedNetworks {
         }
         var joined =
             task.getAttachmentsList().stream().map(NetworkAttachment::getNetworkId).toList();
-        if (!joined.equals(Endpoints.overlays(service, task.getSpecVersion()))) {
+        if (!joined.equals(ServicePorts.overlays(service, task.getSpecVersion()))) {
           throw new Violation(
               "task %s is %s in the networks %s".formatted(task.getId(), status, joined));
         }

@@ -1,6 +1,6 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.service.state.JobRuns;
 import dev.skein.proto.v1.Schedule;
 import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.Service;
@@ -30,7 +30,7 @@ final class SimulatedSchedules {
 
   /// Whether a job runs too often for the cluster to settle.
   static boolean isOften(Service service) {
-    return Jobs.isScheduled(service)
+    return JobRuns.isScheduled(service)
         && !service.getSpec().getSchedule().getExpression().equals(RARE);
   }
 

@@ -1,9 +1,9 @@
 package dev.skein.system.sim;
 
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
@@ -159,7 +159,7 @@ final class SimulatedUser {
       if (chance.in(2)) {
         spec.setSchedule(SimulatedSchedules.some(chance));
       }
-      Jobs.begin(service.setSpec(spec), cluster.now());
+      JobRuns.begin(service.setSpec(spec), cluster.now());
     } else {
       spec.setMode(mode()).setUpdateConfig(updateConfig()).setRollbackConfig(rolloutConfig());
       if (cluster.hasMachines() && !chance.in(5)) {
@@ -343,7 +343,7 @@ final class SimulatedUser {
       var spec = service.getSpec().toBuilder();
       spec.getModeBuilder()
           .getReplicatedJobBuilder()
-          .setTotalCompletions(chance.between(Jobs.isScheduled(service) ? 0 : 1, 8));
+          .setTotalCompletions(chance.between(JobRuns.isScheduled(service) ? 0 : 1, 8));
       respecify(service, spec.build());
     } else if (Defaults.isReplicated(service.getSpec()) && !service.getSpec().hasAutoscale()) {
       var scaled = service.toBuilder();
@@ -372,7 +372,7 @@ final class SimulatedUser {
     var spec = rerouted(service, service.getSpec().toBuilder());
     propose(
         ChangeSets.update(
-            TaskContent.isNewRevision(service.getSpec(), spec)
+            TaskChangeRules.isNewRevision(service.getSpec(), spec)
                 ? revised(service, spec).clearUpdateStatus().build()
                 : service.toBuilder().setSpec(spec).build()));
   }
@@ -380,7 +380,7 @@ final class SimulatedUser {
   /// Services compete for a few routes, and only the state's claims keep them apart.
   private ServiceSpec rerouted(Service service, ServiceSpec.Builder spec) {
     spec.clearRoutes();
-    if (!Jobs.isJob(service) && !chance.in(3)) {
+    if (!JobRuns.isJob(service) && !chance.in(3)) {
       spec.addRoutesBuilder()
           .setHost(chance.of(List.of("a.test", "b.test")))
           .setTargetPort(chance.between(80, 81));
@@ -399,10 +399,10 @@ final class SimulatedUser {
     var spec = service.getSpec().toBuilder();
     var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
     container.clearArgs().addArgs(args);
-    if (Jobs.isJob(service)) {
+    if (JobRuns.isJob(service)) {
       container.addArgs(SimulatedWorker.COMPLETING);
     }
-    if (forced && Jobs.isScheduled(service)) {
+    if (forced && JobRuns.isScheduled(service)) {
       var template = spec.getTaskTemplateBuilder();
       template.setForceUpdate(template.getForceUpdate() + 1);
     }
@@ -417,8 +417,8 @@ final class SimulatedUser {
             .setPreviousSpecVersion(service.getSpecVersion())
             .addRevisions(Revisions.retired(service))
             .setSpecVersion(service.getSpecVersion() + 1);
-    if (Jobs.isJob(service)) {
-      Jobs.respecify(service, revised, cluster.now());
+    if (JobRuns.isJob(service)) {
+      JobRuns.respecify(service, revised, cluster.now());
     }
     return revised;
   }
@@ -426,13 +426,13 @@ final class SimulatedUser {
   /// Changes a job's spec, but not what its tasks run.
   private void respecify(Service job, ServiceSpec spec) {
     var changed = job.toBuilder().setSpec(spec);
-    Jobs.respecify(job, changed, cluster.now());
+    JobRuns.respecify(job, changed, cluster.now());
     propose(ChangeSets.update(changed.build()));
   }
 
   /// Changes or removes a job's schedule.
   private void reschedule(Service service) {
-    if (Jobs.isJob(service)) {
+    if (JobRuns.isJob(service)) {
       var spec = service.getSpec().toBuilder();
       respecify(
           service,
@@ -452,15 +452,15 @@ final class SimulatedUser {
 
   /// Begins another iteration of a job, like a schedule would.
   private void runAgain(Service service) {
-    if (Jobs.isJob(service) && !Jobs.isScheduled(service)) {
+    if (JobRuns.isJob(service) && !JobRuns.isScheduled(service)) {
       var again = service.toBuilder();
-      Jobs.beginNext(again, cluster.now());
+      JobRuns.beginNext(again, cluster.now());
       propose(ChangeSets.update(again.build()));
     }
   }
 
   private void roll(Service service) {
-    if (service.hasPreviousSpec() && !Jobs.isJob(service)) {
+    if (service.hasPreviousSpec() && !JobRuns.isJob(service)) {
       var status =
           UpdateStatus.newBuilder()
               .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)

@@ -2,9 +2,9 @@ package dev.skein.system.sim;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
@@ -65,7 +65,7 @@ final class StackInvariant {
           && after != null
           && SimulatedStacks.owns(after)
           && (before == null || !isSameButForLostRoutes(before.getSpec(), after.getSpec()))
-          && (before == null || after.hasPreviousSpec() || !Updates.isRollingBack(after))) {
+          && (before == null || after.hasPreviousSpec() || !UpdateStates.isRollingBack(after))) {
         var name = after.getSpec().getName();
         var service = wanted.get(name);
         if (service == null) {
@@ -96,7 +96,7 @@ final class StackInvariant {
     }
     var states =
         state.tasksOfService(service.getId()).stream()
-            .filter(task -> Jobs.isPresent(service, task))
+            .filter(task -> JobRuns.isPresent(service, task))
             .filter(task -> isSame(new ServiceRevisions(service).of(task).getTask(), spec))
             .map(task -> task.getStatus().getState())
             .toList();

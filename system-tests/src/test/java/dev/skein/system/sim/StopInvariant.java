@@ -1,9 +1,9 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.fact.DisruptionBudget;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;
@@ -32,7 +32,9 @@ final class StopInvariant {
           && !isHeld(before, commit.after())
           && !changedWhileItWasPlanned(before, commit.before(), now)) {
         var service = commit.before().service(before.getServiceId());
-        if (service != null && !Jobs.isJob(service) && isWanted(before, service, commit.before())) {
+        if (service != null
+            && !JobRuns.isJob(service)
+            && isWanted(before, service, commit.before())) {
           throw new Violation(
               "task %s was stopped though it ran what service %s asks for"
                   .formatted(before.getId(), service.getSpec().getName()));

@@ -2,9 +2,9 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.fact.Canary;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.Canary;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -90,7 +90,7 @@ final class UpdateInvariant {
   }
 
   private static boolean isFilledBy(Update update, Slot slot, ClusterState state) {
-    return Lineage.of(state, slot).filling().stream()
+    return SlotHistory.of(state, slot).filling().stream()
         .anyMatch(task -> task.getSpecVersion() == update.specVersion);
   }
 
@@ -98,7 +98,7 @@ final class UpdateInvariant {
     return task != null
         && TaskStates.wantsToRun(task)
         && TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_RUNNING)
-        && !Lineage.isLost(task, state)
+        && !SlotHistory.isLost(task, state)
         && now.isBefore(
             Times.instant(task.getCreatedAt())
                 .plus(progressDeadline(state.service(task.getServiceId())))

@@ -1,7 +1,7 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -59,7 +59,7 @@ final class VolumeInvariant {
   }
 
   private static boolean isReplaced(Task task, ClusterState state) {
-    var wanted = Lineage.of(state, Slot.of(task)).filling();
+    var wanted = SlotHistory.of(state, Slot.of(task)).filling();
     return wanted.isEmpty() || !wanted.getLast().getId().equals(task.getId());
   }
 

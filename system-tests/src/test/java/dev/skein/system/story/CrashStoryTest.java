@@ -322,7 +322,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(8)
-  @ReleaseOnly(cheaper = {"MachineShutdownTest", "SecretStoryTest"})
+  @ReleaseOnly(cheaper = {"HostShutdownTest", "SecretStoryTest"})
   void theLeadersMachineShutsDownAndNoRequestIsLost() throws Exception {
     var leader = CLUSTER.leader();
     var id = leader.id();

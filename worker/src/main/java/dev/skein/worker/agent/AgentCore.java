@@ -21,7 +21,7 @@ import dev.skein.proto.v1.TaskStatusUpdate;
 import dev.skein.worker.agent.mesh.MeshView;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
-import dev.skein.worker.agent.task.TaskMachine;
+import dev.skein.worker.agent.task.TaskStateMachine;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.time.Duration;
 import java.time.Instant;
@@ -86,7 +86,7 @@ public final class AgentCore {
   public List<AgentEffect> recover(
       Collection<WorkerTask> known, Map<String, TaskEvent.Started> running, Instant now) {
     for (var task : known) {
-      var step = TaskMachine.recovered(task, running.get(task.id()), now);
+      var step = TaskStateMachine.recovered(task, running.get(task.id()), now);
       keep(null, step, now);
       if (!task.gone()) {
         // Acknowledgements are not saved, so every status is reported again.
@@ -322,12 +322,15 @@ public final class AgentCore {
               .setTimestamp(Times.timestamp(now));
       reports.changed(id, status.build());
     } else {
-      keep(null, TaskMachine.assigned(stopping ? unwanted(assigned) : assigned, now), now);
+      keep(null, TaskStateMachine.assigned(stopping ? unwanted(assigned) : assigned, now), now);
     }
   }
 
   private void stop(WorkerTask task, Instant now) {
-    keep(task, TaskMachine.on(task, new TaskEvent.Assigned(unwanted(task.assignment())), now), now);
+    keep(
+        task,
+        TaskStateMachine.on(task, new TaskEvent.Assigned(unwanted(task.assignment())), now),
+        now);
   }
 
   private static AssignedTask unwanted(AssignedTask assigned) {
@@ -357,13 +360,13 @@ public final class AgentCore {
   private void ofTask(String id, TaskEvent event, Instant now) {
     var known = tasks.get(id);
     if (known != null) {
-      keep(known, TaskMachine.on(known, event, now), now);
+      keep(known, TaskStateMachine.on(known, event, now), now);
     }
   }
 
   /// Stores a task's next state, and derives from the change what to run, report, save and tell the
   /// mesh.
-  private void keep(@Nullable WorkerTask before, TaskMachine.Step step, Instant now) {
+  private void keep(@Nullable WorkerTask before, TaskStateMachine.Step step, Instant now) {
     var after = step.task();
     var id = after.id();
     joined.keep(after);

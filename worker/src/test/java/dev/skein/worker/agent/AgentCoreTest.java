@@ -25,7 +25,7 @@ import dev.skein.proto.v1.TaskStatusUpdate;
 import dev.skein.proto.v1.TasksDrained;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
-import dev.skein.worker.agent.task.TaskMachineTest;
+import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -70,7 +70,7 @@ final class AgentCoreTest {
   }
 
   private static AssignedTask task(String id) {
-    var task = TaskMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING);
+    var task = TaskStateMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING);
     return task.toBuilder().setTask(task.getTask().toBuilder().setId(id)).build();
   }
 
@@ -146,7 +146,7 @@ final class AgentCoreTest {
   @Test
   void aTaskThatIsToBeReadyIsReportedReadyAtOnce() {
     accepted("one");
-    var task = TaskMachineTest.task(TASK_STATE_ASSIGNED, TaskState.TASK_STATE_READY);
+    var task = TaskStateMachineTest.task(TASK_STATE_ASSIGNED, TaskState.TASK_STATE_READY);
     assignments(Assignments.Type.TYPE_COMPLETE, 0, task);
     var id = task.getTask().getId();
     on(new AgentEvent.OfTask(id, new TaskEvent.Prepared()));

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.Route;
-import dev.skein.worker.agent.task.TaskMachine;
-import dev.skein.worker.agent.task.TaskMachineTest;
+import dev.skein.worker.agent.task.TaskStateMachine;
+import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,8 +28,8 @@ final class FileJournalTest {
   @TempDir Path directory;
 
   private static WorkerTask task() {
-    return TaskMachine.assigned(
-            TaskMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING), Instant.EPOCH)
+    return TaskStateMachine.assigned(
+            TaskStateMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING), Instant.EPOCH)
         .task();
   }
 

@@ -16,8 +16,8 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.health.HealthCheck;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
-import dev.skein.worker.agent.task.TaskMachine;
-import dev.skein.worker.agent.task.TaskMachineTest;
+import dev.skein.worker.agent.task.TaskStateMachine;
+import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.time.Duration;
 import java.time.Instant;
@@ -45,9 +45,9 @@ final class HealthTest {
   }
 
   private WorkerTask started(Healthcheck.Builder check) {
-    var assigned = TaskMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING).toBuilder();
+    var assigned = TaskStateMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING).toBuilder();
     assigned.getSpecBuilder().getContainerSpecBuilder().setHealthcheck(check);
-    task = TaskMachine.assigned(assigned.build(), now).task();
+    task = TaskStateMachine.assigned(assigned.build(), now).task();
     on(new TaskEvent.Prepared());
     on(new TaskEvent.Started(7, List.of()));
     effects.clear();
@@ -55,7 +55,7 @@ final class HealthTest {
   }
 
   private void on(TaskEvent event) {
-    var step = TaskMachine.on(task, event, now);
+    var step = TaskStateMachine.on(task, event, now);
     task = step.task();
     effects.addAll(step.effects());
   }
@@ -209,7 +209,7 @@ final class HealthTest {
     probe(false);
     on(new TaskEvent.StopFailed("stuck in the kernel"));
     effects.clear();
-    pass(TaskMachine.RETRY_DELAY);
+    pass(TaskStateMachine.RETRY_DELAY);
     assertThat(effects).containsExactly(TaskEffect.STOP);
   }
 
@@ -224,7 +224,7 @@ final class HealthTest {
   void theNextAgentGoesOnProbingATaskThatRan() {
     probe(true);
     now = now.plusSeconds(60);
-    task = TaskMachine.recovered(task, new TaskEvent.Started(7, List.of()), now).task();
+    task = TaskStateMachine.recovered(task, new TaskEvent.Started(7, List.of()), now).task();
     assertThat(state()).isEqualTo(TASK_STATE_RUNNING);
     assertThat(task.wakeAt()).isEqualTo(now.plusSeconds(10));
     probe(false);
@@ -236,7 +236,7 @@ final class HealthTest {
   @Test
   void theNextAgentDoesNotTakeATaskForHealthyThatWasStillStarting() {
     probe(false);
-    task = TaskMachine.recovered(task, new TaskEvent.Started(7, List.of()), now).task();
+    task = TaskStateMachine.recovered(task, new TaskEvent.Started(7, List.of()), now).task();
     assertThat(state()).isEqualTo(TASK_STATE_STARTING);
     probe(true);
     assertThat(state()).isEqualTo(TASK_STATE_RUNNING);

@@ -35,7 +35,7 @@ public final class ServiceCommands {
         new Entry("start", "Start stopped services", StopStartCommands::start),
         new Entry("update", "Change a service", ServiceUpdate::leaf),
         new Entry("autoscale", "Scale a service with its load", ServiceAutoscale::leaf),
-        new Entry("rebalance", "Spread a service's tasks evenly", Rebalance::service),
+        new Entry("rebalance", "Spread a service's tasks evenly", RebalanceCommands::service),
         new Entry("stats", "Show what the tasks of a service use", StatsCommands::service),
         new Entry("rollback", "Undo a service's last update", ServiceRollback::rollback),
         new Entry("promote", "Continue an update after its canaries", ServiceRollback::promote),

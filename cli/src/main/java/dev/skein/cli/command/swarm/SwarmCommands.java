@@ -7,7 +7,7 @@ import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.route.RoutingFlags;
-import dev.skein.cli.command.service.Rebalance;
+import dev.skein.cli.command.service.RebalanceCommands;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
@@ -101,9 +101,11 @@ public final class SwarmCommands {
         new Entry("restore", "Restore a lost swarm from a backup", SwarmBackup::restore),
         new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackup::rejoin),
         new Entry("upgrade", "Install another version of Skein, node by node", SwarmUpgrade::leaf),
-        new Entry("rebalance", "Spread the tasks of all services anew", Rebalance::swarm),
+        new Entry("rebalance", "Spread the tasks of all services anew", RebalanceCommands::swarm),
         new Entry(
-            "consolidate", "Empty nodes by packing tasks onto others", Rebalance::consolidate));
+            "consolidate",
+            "Empty nodes by packing tasks onto others",
+            RebalanceCommands::consolidate));
   }
 
   static Leaf init() {

@@ -5,7 +5,7 @@ import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
-import dev.skein.manager.admission.SpecCheck;
+import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.StackContent;
 import java.time.Duration;
@@ -43,9 +43,11 @@ public record ConvertedStack(
     var root = Setting.root(project, problems);
     // Checked first, because some rules compare each service with all others.
     var services = root.get("services");
-    if (services.entries().size() > SpecCheck.STACK_SERVICES) {
+    if (services.entries().size() > OfflineSpecCheck.STACK_SERVICES) {
       services.error(
-          "a stack has at most " + SpecCheck.STACK_SERVICES + " services: split the project");
+          "a stack has at most "
+              + OfflineSpecCheck.STACK_SERVICES
+              + " services: split the project");
       return new ConvertedStack(StackContent.getDefaultInstance(), List.of(), List.of(), Map.of());
     }
     return new ProjectConverter(new StackNamespace(project), root, cluster).convert();

@@ -2,7 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.option.ContainerTypes;
-import dev.skein.manager.admission.SpecCheck;
+import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.model.ComposeOnly;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.BindReport;
@@ -42,8 +42,8 @@ final class ProjectConverter {
     this.root = root;
     images = new StackBuilds(namespace, root);
     networks = new StackNetworks(namespace, root.get("networks"));
-    secrets = new StackFiles(namespace, root.get("secrets"), SpecCheck.SECRET_BYTES);
-    configs = new StackFiles(namespace, root.get("configs"), SpecCheck.CONFIG_BYTES);
+    secrets = new StackFiles(namespace, root.get("secrets"), OfflineSpecCheck.SECRET_BYTES);
+    configs = new StackFiles(namespace, root.get("configs"), OfflineSpecCheck.CONFIG_BYTES);
     binds = new RelativeBinds(namespace, root, cluster);
     mounts = new StackMounts(namespace, root, binds);
     links = new ServiceLinks(namespace.stack(), root.get("services"));
@@ -68,7 +68,7 @@ final class ProjectConverter {
             }
             // The managers' rules find only the first mistake, which may have been reported.
             if (!service.hasErrors()) {
-              SpecCheck.problem(each.getSpec()).ifPresent(service::error);
+              OfflineSpecCheck.problem(each.getSpec()).ifPresent(service::error);
             }
             content.addServices(each);
             StackBuilds.pullPeriod(service)

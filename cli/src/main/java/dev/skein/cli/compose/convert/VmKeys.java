@@ -3,7 +3,7 @@ package dev.skein.cli.compose.convert;
 import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.value.VmValues;
-import dev.skein.manager.admission.SpecCheck;
+import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.model.Quantity;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
@@ -30,7 +30,7 @@ record VmKeys(StackMounts mounts) {
     for (var setting : given.allowing(keys).entries()) {
       // Each key is checked alone, so that an error has its line.
       var part = OptionKeys.read(service, KEY + "." + setting.name());
-      SpecCheck.problem(part.getTaskTemplate().getVm()).ifPresent(setting::error);
+      OfflineSpecCheck.problem(part.getTaskTemplate().getVm()).ifPresent(setting::error);
       spec.mergeFrom(part);
     }
     if (given.has("user_data") && given.has("user_data_file")) {
@@ -78,7 +78,7 @@ record VmKeys(StackMounts mounts) {
 
   private static MountSpec checked(Setting given, MountSpec.Builder disk) {
     if (!given.hasErrors()) {
-      SpecCheck.problem(disk.build()).ifPresent(given::error);
+      OfflineSpecCheck.problem(disk.build()).ifPresent(given::error);
     }
     return disk.build();
   }

@@ -11,6 +11,9 @@ import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.ServiceNames;
 import dev.skein.api.endpoint.image.ImageEndpoints;
+import dev.skein.api.endpoint.log.LineFrames;
+import dev.skein.api.endpoint.log.LogStream;
+import dev.skein.api.endpoint.service.TaskEndpoints;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Client;
 import dev.skein.api.http.Response;
@@ -20,9 +23,6 @@ import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
-import dev.skein.api.route.log.LineFrames;
-import dev.skein.api.route.log.LogStream;
-import dev.skein.api.route.service.TaskRoutes;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerExit;
 import dev.skein.proto.v1.ContainerInfo;
@@ -51,7 +51,7 @@ import org.jspecify.annotations.Nullable;
 public record ContainerRoutes(
     LocalContainers containers,
     LocalNode node,
-    TaskRoutes tasks,
+    TaskEndpoints tasks,
     Host host,
     ServiceNames names,
     InstantSource clock) {

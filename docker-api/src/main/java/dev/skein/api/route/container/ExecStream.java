@@ -2,11 +2,11 @@ package dev.skein.api.route.container;
 
 import com.google.protobuf.ByteString;
 import dev.skein.api.backend.ByteStreams;
+import dev.skein.api.endpoint.log.LogStream;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Failures;
 import dev.skein.api.http.Response;
-import dev.skein.api.route.log.LogStream;
 import dev.skein.proto.v1.ExecGrpc.ExecBlockingV2Stub;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;

@@ -8,6 +8,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
+import dev.skein.api.endpoint.service.DockerViews;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
@@ -15,7 +16,6 @@ import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
 import dev.skein.api.operation.WarningsReply;
-import dev.skein.api.route.service.Views;
 import dev.skein.proto.v1.LeadNodeRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSpec;
@@ -67,7 +67,7 @@ public record NodeRoutes(ControlClient control, LocalNode node) {
   /// @param parsed remembers root certificates, which most nodes share
   private JsonObject view(Node shown, Map<String, JsonObject> parsed) {
     var roots = shown.getDescription().getTlsInfo().getTrustRoot();
-    return Views.node(
+    return DockerViews.node(
         shown, parsed.computeIfAbsent(roots.isEmpty() ? root() : roots, ClusterView::tlsInfo));
   }
 

@@ -2,8 +2,8 @@ package dev.skein.manager.access.write;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.Defaults;
@@ -190,7 +190,7 @@ public final class DeployerRights {
     var spec = is.getSpec().toBuilder();
     spec.getTaskTemplateBuilder().setForceUpdate(was.getSpec().getTaskTemplate().getForceUpdate());
     return was.getPromotedVersion() == is.getPromotedVersion()
-        && !TaskContent.isNewRevision(was.getSpec(), spec.build())
+        && !TaskChangeRules.isNewRevision(was.getSpec(), spec.build())
         && rest(was.getSpec()).equals(rest(is.getSpec()))
         && besideTasks(was.getSpec()).equals(besideTasks(is.getSpec()));
   }

@@ -1,11 +1,11 @@
 package dev.skein.manager.capacity.pack;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.VolumeTargets;
@@ -185,7 +185,7 @@ final class PackingInput {
     if (!isMeasured(service) && reserved.getNanoCpus() == 0 && reserved.getMemoryBytes() == 0) {
       return name + " has too little history, and reserves neither CPU nor memory";
     }
-    if (Updates.isRolling(service)) {
+    if (UpdateStates.isRolling(service)) {
       return "service " + service.getSpec().getName() + " is being updated";
     }
     if (Migrations.isMigrating(state, task)) {
@@ -197,7 +197,7 @@ final class PackingInput {
     if (query.getKeepVolumes() && VolumeLocator.binds(state, service)) {
       return name + " has its volume data on this node";
     }
-    return TaskStates.isRunning(task) && Lineage.of(state, Slot.of(task)).filling().size() == 1
+    return TaskStates.isRunning(task) && SlotHistory.of(state, Slot.of(task)).filling().size() == 1
         ? null
         : name + " does not run, or is being replaced";
   }

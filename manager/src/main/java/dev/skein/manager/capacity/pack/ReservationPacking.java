@@ -3,7 +3,7 @@ package dev.skein.manager.capacity.pack;
 import dev.skein.manager.capacity.rearrange.MovableTasks;
 import dev.skein.manager.capacity.rearrange.RebalancePlan;
 import dev.skein.manager.capacity.rearrange.TiedReplicas;
-import dev.skein.manager.fact.Updates;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
@@ -92,7 +92,7 @@ public final class ReservationPacking extends BinPacking {
   }
 
   private @Nullable String obstacle(Service service, Task task) {
-    if (Updates.isRolling(service)) {
+    if (UpdateStates.isRolling(service)) {
       return "service " + service.getSpec().getName() + " is being updated";
     }
     if (task.getGenericResourcesCount() > 0) {

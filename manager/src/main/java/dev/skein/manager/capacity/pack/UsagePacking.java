@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.pack;
 
 import dev.skein.manager.plan.MeasuredDemand;
-import dev.skein.manager.plan.schedule.Refusal;
+import dev.skein.manager.plan.schedule.NodeFilter;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.VolumeTargets;
@@ -105,7 +105,7 @@ final class UsagePacking extends BinPacking {
   /// Why the node can't take the item, apart from its load; null if it can.
   private @Nullable String refusal(PlacementUnit item, Bin bin, boolean isMove) {
     var refusal = board.refusalOf(bin.node, item.tasks);
-    if (refusal == Refusal.RESOURCES) {
+    if (refusal == NodeFilter.RESOURCES) {
       var isGeneric = item.tasks.stream().anyMatch(task -> task.getGenericResourcesCount() > 0);
       return isGeneric ? refusal.text() : RESERVED;
     }

@@ -1,12 +1,12 @@
 package dev.skein.manager.capacity.rearrange;
 
-import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.FixedAddresses;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.schedule.Joiners;
+import dev.skein.manager.plan.schedule.NamespaceAffinity;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Defaults;
@@ -32,7 +32,7 @@ public final class MovableTasks {
   /// nodes. For replicas with volumes, ask [TiedReplicas] too.
   static boolean isMovable(Service service) {
     // A move starts its task first, so a fixed address would be needed twice.
-    return Services.getsTasks(service)
+    return ServiceStates.getsTasks(service)
         && Defaults.isReplicated(service.getSpec())
         && !FixedAddresses.areIn(service.getSpec().getTaskTemplate())
         && SharedNamespaces.owners(service.getSpec()).isEmpty();
@@ -50,8 +50,8 @@ public final class MovableTasks {
     var service = state.service(task.getServiceId());
     return service != null
         && isMovable(service)
-        && !Joiners.isJoined(state, service, task)
-        && Lineage.of(state, Slot.of(task)).filling().size() == 1;
+        && !NamespaceAffinity.isJoined(state, service, task)
+        && SlotHistory.of(state, Slot.of(task)).filling().size() == 1;
   }
 
   /// The number of wanted replicas that do not run.

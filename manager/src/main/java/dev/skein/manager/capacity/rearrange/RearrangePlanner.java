@@ -1,13 +1,13 @@
 package dev.skein.manager.capacity.rearrange;
 
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.TrialPlacement;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
@@ -81,7 +81,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
     // ---- One move
 
     /// Gives up a move that can no longer succeed, or not in time.
-    void lookAtMove(Slot slot, Lineage lineage) {
+    void lookAtMove(Slot slot, SlotHistory lineage) {
       var filling = lineage.filling();
       var last = filling.isEmpty() ? null : filling.getLast();
       if (last == null || last.getMovedFrom().isEmpty() || TaskStates.isRunning(last)) {
@@ -90,7 +90,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
       if (filling.stream()
           .noneMatch(task -> task.getId().equals(last.getMovedFrom()) && isWell(task))) {
         // The old task is gone. A new one may go to any node, not just to this one's.
-        if (Lineage.wasNeverAssigned(last)) {
+        if (SlotHistory.wasNeverAssigned(last)) {
           plan.desire(last, TaskState.TASK_STATE_SHUTDOWN);
         }
         return;
@@ -106,7 +106,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
     }
 
     private boolean isWell(Task task) {
-      return TaskStates.isRunning(task) && !Lineage.isLost(task, state);
+      return TaskStates.isRunning(task) && !SlotHistory.isLost(task, state);
     }
 
     private @Nullable String whyHopeless(Task successor, Instant deadline) {
@@ -114,7 +114,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
       if (TaskStates.isTerminal(status.getState())) {
         return status.getErr().isEmpty() ? "it ended early" : status.getErr();
       }
-      if (Lineage.isLost(successor, state)) {
+      if (SlotHistory.isLost(successor, state)) {
         return "its node is down";
       }
       var node = state.node(successor.getNodeId());

@@ -1,14 +1,14 @@
 package dev.skein.manager.capacity.rearrange;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -94,7 +94,7 @@ final class RearrangeProgress {
   }
 
   private @Nullable String readTasks(Move move, Map<String, String> failed) {
-    var filling = Lineage.of(state, slot(move)).filling();
+    var filling = SlotHistory.of(state, slot(move)).filling();
     var last = filling.isEmpty() ? null : filling.getLast();
     var why = failed.get(move.getTaskId());
     if (why != null) {
@@ -120,7 +120,7 @@ final class RearrangeProgress {
     var job = volumes.jobOf(move);
     if (job == null) {
       var group = volumes.groupOf(move);
-      if (group != null && group.tasks().stream().anyMatch(Lineage::wasNeverAssigned)) {
+      if (group != null && group.tasks().stream().anyMatch(SlotHistory::wasNeverAssigned)) {
         urgent.add(move);
         toDo.addFirst(move);
       } else if (group != null) {
@@ -136,7 +136,7 @@ final class RearrangeProgress {
       return null;
     }
     // The next replica stops only when this one has shown that it works with its new copy.
-    var filling = Lineage.of(state, slot(move)).filling();
+    var filling = SlotHistory.of(state, slot(move)).filling();
     if (filling.isEmpty()
         || state.tasksOfSlot(move.getServiceId(), move.getSlot()).stream()
             .anyMatch(
@@ -237,7 +237,7 @@ final class RearrangeProgress {
   /// Why the move can't begin now, or null. A service that lacks replicas or is being updated is
   /// left alone.
   private @Nullable String serviceObstacle(Service service) {
-    if (Updates.isRolling(service)) {
+    if (UpdateStates.isRolling(service)) {
       return "its service is being updated";
     }
     return missing.computeIfAbsent(service.getId(), _ -> MovableTasks.missing(service, state)) > 0

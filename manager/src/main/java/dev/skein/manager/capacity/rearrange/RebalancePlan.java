@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.rearrange;
 
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.TrialPlacement;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
@@ -58,7 +58,7 @@ public final class RebalancePlan {
   private void spread(Service service) {
     var placement = service.getSpec().getTaskTemplate().getPlacement();
     if (!MovableTasks.isMovable(service)
-        || Updates.isRolling(service)
+        || UpdateStates.isRolling(service)
         || Defaults.placementStrategy(placement, state.cluster())
             == PlacementStrategy.PLACEMENT_STRATEGY_BINPACK) {
       return;

@@ -1,8 +1,8 @@
 package dev.skein.manager.capacity.report;
 
 import dev.skein.manager.capacity.usage.UsageSummary;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.MeasuredDemand;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Vms;
@@ -166,6 +166,6 @@ final class ServiceAdvice {
     if (service.getSpec().getAutoscale().getTargetCpu() > 0) {
       return "it autoscales by a share of its CPU reservation";
     }
-    return Updates.isRolling(service) ? "it is being updated" : "";
+    return UpdateStates.isRolling(service) ? "it is being updated" : "";
   }
 }

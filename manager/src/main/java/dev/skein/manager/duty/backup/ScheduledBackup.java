@@ -2,10 +2,10 @@ package dev.skein.manager.duty.backup;
 
 import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.cron.CronException;
-import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.manager.plan.Wait;
 import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.service.cron.CronException;
+import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupConfig;

@@ -1,8 +1,8 @@
 package dev.skein.manager.duty.upgrade;
 
-import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Services;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.model.Mode;
 import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Capability;
@@ -140,7 +140,9 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
   }
 
   private static boolean isLasting(@Nullable Service service) {
-    return service != null && Services.getsTasks(service) && !Mode.of(service.getSpec()).isJob();
+    return service != null
+        && ServiceStates.getsTasks(service)
+        && !Mode.of(service.getSpec()).isJob();
   }
 
   private boolean isUnreachable(Node some) {

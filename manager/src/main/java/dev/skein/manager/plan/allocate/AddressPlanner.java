@@ -1,14 +1,14 @@
 package dev.skein.manager.plan.allocate;
 
-import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.FixedAddresses;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Networks;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Endpoint;
@@ -111,7 +111,7 @@ public final class AddressPlanner implements Planner {
       if (!endpoint.getVirtualIpsList().equals(service.getEndpoint().getVirtualIpsList())) {
         plan.update(service.toBuilder().setEndpoint(endpoint).build());
       }
-      if (Endpoints.isAllocated(service)) {
+      if (ServicePorts.isAllocated(service)) {
         attachTasks(service, reasons);
       }
       if (!reasons.isEmpty()) {
@@ -126,7 +126,7 @@ public final class AddressPlanner implements Planner {
         var task = state.task(Objects.requireNonNullElse(state.claims().get(claim), ""));
         if (task != null
             && !TaskStates.wantsToRun(task)
-            && Lineage.isLost(task, state)
+            && SlotHistory.isLost(task, state)
             && released.add(task.getId())) {
           plan.update(task.toBuilder().clearAttachments().build());
         }

@@ -1,12 +1,12 @@
 package dev.skein.manager.plan.allocate;
 
-import dev.skein.manager.fact.Endpoints;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.TaskState;
@@ -43,13 +43,14 @@ public final class AllocatePlanner implements Planner {
     var lineages = dirty.lineages(state);
     for (var slot : dirty.slots()) {
       var service = ids.contains(slot.serviceId()) ? null : state.service(slot.serviceId());
-      if (service != null && (!Endpoints.isAllocated(service) || hasNewTask(lineages.of(slot)))) {
+      if (service != null
+          && (!ServicePorts.isAllocated(service) || hasNewTask(lineages.of(slot)))) {
         ids.add(service.getId());
       }
     }
     if (!dirty.services().isEmpty() && !dirty.everything()) {
       for (var service : state.services().values()) {
-        if (!Endpoints.isAllocated(service)) {
+        if (!ServicePorts.isAllocated(service)) {
           ids.add(service.getId());
         }
       }
@@ -57,7 +58,7 @@ public final class AllocatePlanner implements Planner {
     return ids;
   }
 
-  static boolean hasNewTask(Lineage slot) {
+  static boolean hasNewTask(SlotHistory slot) {
     for (var task : slot.tasks()) {
       if (task.getStatus().getState() == TaskState.TASK_STATE_NEW) {
         return true;
@@ -68,7 +69,7 @@ public final class AllocatePlanner implements Planner {
 
   private static void allocate(
       Service service, PublishedPorts ports, ClusterState state, Instant now, Plan.Builder plan) {
-    if (Endpoints.isAllocated(service)) {
+    if (ServicePorts.isAllocated(service)) {
       release(service, state, now, plan);
       return;
     }
@@ -87,7 +88,7 @@ public final class AllocatePlanner implements Planner {
     var released = 0;
     for (var task : state.tasksOfService(service.getId())) {
       if (task.getStatus().getState() == TaskState.TASK_STATE_NEW
-          && Endpoints.overlays(service, task.getSpecVersion()).isEmpty()) {
+          && ServicePorts.overlays(service, task.getSpecVersion()).isEmpty()) {
         if (released++ == RELEASED_PER_ROUND) {
           plan.goOn(Slot.of(task));
           return;

@@ -1,8 +1,8 @@
 package dev.skein.manager.plan.allocate;
 
-import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
@@ -54,7 +54,7 @@ final class PublishedPorts {
     var mine = new HashMap<Port, Service>();
     var wanted = service.getSpec().getEndpointSpec().getPortsList();
     for (var port : wanted) {
-      if (!isDynamic(port) && !Endpoints.isHostMode(port)) {
+      if (!isDynamic(port) && !ServicePorts.isHostMode(port)) {
         var key = new Port(Ports.protocol(port), port.getPublishedPort());
         var holder = taken.get(key);
         if (holder != null && !holder.getId().equals(service.getId())) {
@@ -69,7 +69,7 @@ final class PublishedPorts {
     var ports = new ArrayList<PortConfig>(wanted.size());
     for (var port : wanted) {
       if (!isDynamic(port)) {
-        ports.add(Endpoints.explicit(port).build());
+        ports.add(ServicePorts.explicit(port).build());
         continue;
       }
       var number = dynamic(service, port, taken, mine);
@@ -82,7 +82,7 @@ final class PublishedPorts {
                     Ports.text(Ports.protocol(port), port.getTargetPort())));
       }
       mine.put(new Port(Ports.protocol(port), number), service);
-      ports.add(Endpoints.explicit(port).setPublishedPort(number).build());
+      ports.add(ServicePorts.explicit(port).setPublishedPort(number).build());
     }
     taken.values().removeIf(holder -> holder.getId().equals(service.getId()));
     taken.putAll(mine);
@@ -97,7 +97,7 @@ final class PublishedPorts {
       var key = new Port(protocol, earlier.getPublishedPort());
       if (earlier.getTargetPort() == port.getTargetPort()
           && Ports.protocol(earlier) == protocol
-          && !Endpoints.isHostMode(earlier)
+          && !ServicePorts.isHostMode(earlier)
           && earlier.getPublishedPort() >= DYNAMIC_PORT_MIN
           && earlier.getPublishedPort() <= DYNAMIC_PORT_MAX
           && !mine.containsKey(key)) {
@@ -119,7 +119,7 @@ final class PublishedPorts {
   /// Whether the cluster chooses the port. A host-mode port without a number is chosen by the node
   /// for each task.
   private static boolean isDynamic(PortConfig port) {
-    return port.getPublishedPort() == 0 && !Endpoints.isHostMode(port);
+    return port.getPublishedPort() == 0 && !ServicePorts.isHostMode(port);
   }
 
   /// Whoever reads the service's tasks may not see another stack.
@@ -143,12 +143,12 @@ final class PublishedPorts {
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, ApiPortSettings.settings(state).getPort()));
       for (var service : state.services().values()) {
         for (var port : service.getEndpoint().getPortsList()) {
-          if (!Endpoints.isHostMode(port)) {
+          if (!ServicePorts.isHostMode(port)) {
             known.put(new Port(Ports.protocol(port), port.getPublishedPort()), service);
           }
         }
         for (var port : service.getSpec().getEndpointSpec().getPortsList()) {
-          if (Endpoints.isHostMode(port)) {
+          if (ServicePorts.isHostMode(port)) {
             hostPorts.add(new Port(Ports.protocol(port), port.getPublishedPort()));
           }
         }

@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.loop;
 
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;

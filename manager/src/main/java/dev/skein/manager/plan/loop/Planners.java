@@ -10,14 +10,14 @@ import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.plan.cluster.RotationPlanner;
 import dev.skein.manager.plan.reap.ReapPlanner;
 import dev.skein.manager.plan.reap.VersionPlanner;
-import dev.skein.manager.plan.reconcile.ReconcilePlanner;
-import dev.skein.manager.plan.reconcile.RunPlanner;
-import dev.skein.manager.plan.restart.EvictPlanner;
-import dev.skein.manager.plan.restart.JoinerPlanner;
-import dev.skein.manager.plan.restart.RestartPlanner;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
-import dev.skein.manager.plan.update.UpdatePlanner;
+import dev.skein.manager.service.reconcile.CronJobPlanner;
+import dev.skein.manager.service.reconcile.ReconcilePlanner;
+import dev.skein.manager.service.restart.EvictPlanner;
+import dev.skein.manager.service.restart.RestartPlanner;
+import dev.skein.manager.service.restart.SharedNamespacePlanner;
+import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.stack.StackPlanner;
 import dev.skein.manager.volume.plan.BackupPlanner;
 import dev.skein.manager.volume.plan.ClaimPlanner;
@@ -47,14 +47,14 @@ public final class Planners {
         new RotationPlanner(),
         new AllocatePlanner(),
         new AddressPlanner(),
-        new RunPlanner(),
+        new CronJobPlanner(),
         new ReconcilePlanner(tasks),
         new RearrangePlanner(tasks, ids),
         new RestartPlanner(tasks),
         new DrainPlanner(ids),
         new EvictPlanner(tasks),
         new UpdatePlanner(tasks),
-        new JoinerPlanner(tasks),
+        new SharedNamespacePlanner(tasks),
         new SchedulePlanner(),
         new BackupPlanner(ids),
         new ReapPlanner(),

@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.loop;
 
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.FairShare;
+import dev.skein.manager.service.state.Slot;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;

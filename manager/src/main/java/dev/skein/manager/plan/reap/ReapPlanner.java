@@ -1,12 +1,12 @@
 package dev.skein.manager.plan.reap;
 
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
@@ -131,7 +131,7 @@ public final class ReapPlanner implements Planner {
       return Times.instant(node.getStatus().getSince()).plus(ORPHAN_AFTER);
     }
 
-    void reapSlot(Slot slot, Lineage lineage) {
+    void reapSlot(Slot slot, SlotHistory lineage) {
       var kept = lineage.tasks().size();
       for (var task : lineage.tasks()) {
         if (isToForget(task)) {
@@ -155,7 +155,7 @@ public final class ReapPlanner implements Planner {
       if (history < 0) {
         return Long.MAX_VALUE;
       }
-      return service != null && Updates.isRolling(service) ? Math.max(history, 2) : history;
+      return service != null && UpdateStates.isRolling(service) ? Math.max(history, 2) : history;
     }
 
     /// Whether the task is no history: no node ever had it, or it is to be removed and has stopped
@@ -164,9 +164,9 @@ public final class ReapPlanner implements Planner {
       if (TaskStates.wantsToRun(task)) {
         return false;
       }
-      return Lineage.wasNeverAssigned(task)
+      return SlotHistory.wasNeverAssigned(task)
           || (task.getDesiredState() == TaskState.TASK_STATE_REMOVE
-              && !Lineage.mayStillRun(task, state));
+              && !SlotHistory.mayStillRun(task, state));
     }
 
     private static boolean isHistory(Task task) {

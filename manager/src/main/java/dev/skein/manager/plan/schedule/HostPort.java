@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.Ports;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Protocol;
@@ -14,7 +14,7 @@ public record HostPort(Protocol protocol, int port) {
   public static List<HostPort> of(EndpointSpec endpoint) {
     var ports = new ArrayList<HostPort>(0);
     for (var port : endpoint.getPortsList()) {
-      if (Endpoints.isHostMode(port) && port.getPublishedPort() != 0) {
+      if (ServicePorts.isHostMode(port) && port.getPublishedPort() != 0) {
         ports.add(new HostPort(Ports.protocol(port), port.getPublishedPort()));
       }
     }

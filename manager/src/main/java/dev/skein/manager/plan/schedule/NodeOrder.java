@@ -13,13 +13,13 @@ import java.util.Map;
 /// earlier ones. Owned by the planning thread.
 final class NodeOrder {
   private final PersistentMap<Node> nodes;
-  private final List<Candidate> candidates = new ArrayList<>();
+  private final List<RankedNode> candidates = new ArrayList<>();
   private final Map<List<String>, List<List<String>>> places = new HashMap<>();
 
-  NodeOrder(PersistentMap<Node> nodes, Occupancy occupancy) {
+  NodeOrder(PersistentMap<Node> nodes, ClusterOccupancy occupancy) {
     this.nodes = nodes;
     for (var node : nodes.values()) {
-      candidates.add(new Candidate(node, occupancy.of(node.getId()), candidates.size()));
+      candidates.add(new RankedNode(node, occupancy.of(node.getId()), candidates.size()));
     }
   }
 
@@ -29,7 +29,7 @@ final class NodeOrder {
 
   /// The nodes, best first for a service that has neither tasks nor failures on any. Valid until
   /// the next call.
-  List<Candidate> sortedFor(Resources wanted, boolean packs) {
+  List<RankedNode> sortedFor(Resources wanted, boolean packs) {
     for (var candidate : candidates) {
       candidate.rank(wanted, packs, 0, 0);
     }

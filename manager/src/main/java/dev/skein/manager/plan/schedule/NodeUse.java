@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// The resources that a node's tasks use. Owned by its [Occupancy].
+/// The resources that a node's tasks use. Owned by its [ClusterOccupancy].
 final class NodeUse {
   /// How long a failure counts against a node, and how many it takes to count. SwarmKit's values.
   static final Duration FAILURE_MEMORY = Duration.ofMinutes(5);
@@ -27,7 +27,7 @@ final class NodeUse {
 
   private long nanoCpus;
   private long memoryBytes;
-  private final GenericUse genericUse = new GenericUse();
+  private final GenericResourceUse genericUse = new GenericResourceUse();
   private int taskCount;
   private final Map<Group, Integer> starting = new HashMap<>();
   private final Map<HostPort, Integer> hostPorts = new HashMap<>();
@@ -150,21 +150,21 @@ final class NodeUse {
   /// Why the node has no room for one more task of the group; null when it has.
   ///
   /// @param copies the service's tasks on the node
-  @Nullable Refusal refusalOf(Node node, Group group, Requirements requirements, int copies) {
+  @Nullable NodeFilter refusalOf(Node node, Group group, Requirements requirements, int copies) {
     if (isFull(node)
         || !hasRoom(node.getDescription().getResources(), requirements.reservations())) {
-      return Refusal.RESOURCES;
+      return NodeFilter.RESOURCES;
     }
     for (var port : requirements.hostPorts()) {
       if (hostPorts.containsKey(port)) {
-        return Refusal.HOST_PORT;
+        return NodeFilter.HOST_PORT;
       }
     }
     var max = requirements.maxReplicasPerNode();
     if (max > 0 && copies >= max) {
-      return Refusal.MAX_REPLICAS;
+      return NodeFilter.MAX_REPLICAS;
     }
-    return isStarting(group) ? Refusal.STARTING : null;
+    return isStarting(group) ? NodeFilter.STARTING : null;
   }
 
   /// Whether the node has as many tasks as its machine can run, whatever they reserve.

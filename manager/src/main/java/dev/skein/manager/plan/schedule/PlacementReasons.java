@@ -26,7 +26,7 @@ public final class PlacementReasons {
 
   private final ClusterState state;
   private final SharedVolumeAffinity affinity;
-  private final Occupancy occupancy = new Occupancy();
+  private final ClusterOccupancy occupancy = new ClusterOccupancy();
 
   public PlacementReasons(ClusterState state) {
     this.state = state;
@@ -50,13 +50,13 @@ public final class PlacementReasons {
     for (var node : candidates(task)) {
       var refusal =
           home != null && !home.node().getId().equals(node.getId())
-              ? Refusal.VOLUME
+              ? NodeFilter.VOLUME
               : requirements.refusalOf(node);
       if (refusal == null && shared != null && shared.excludes(node)) {
-        refusal = Refusal.SHARED_VOLUME;
+        refusal = NodeFilter.SHARED_VOLUME;
       }
       if (refusal == null) {
-        refusal = occupancy.refusalOf(node, Occupancy.group(task), requirements);
+        refusal = occupancy.refusalOf(node, ClusterOccupancy.group(task), requirements);
       }
       if (refusal != null && refusals.size() < NODES_MAX) {
         refusals.add(
@@ -80,7 +80,11 @@ public final class PlacementReasons {
   }
 
   static String reason(
-      Refusal refusal, Node node, Task task, Requirements requirements, Occupancy occupancy) {
+      NodeFilter refusal,
+      Node node,
+      Task task,
+      Requirements requirements,
+      ClusterOccupancy occupancy) {
     return switch (refusal) {
       case NOT_READY ->
           "the node is "

@@ -146,37 +146,37 @@ public record Requirements(
   }
 
   /// Why the node can't get such a task, whatever tasks it has now; null when it may get one.
-  public @Nullable Refusal refusalOf(Node node) {
+  public @Nullable NodeFilter refusalOf(Node node) {
     if (!NodeStates.isReady(node) || node.getStatus().getShuttingDown()) {
-      return Refusal.NOT_READY;
+      return NodeFilter.NOT_READY;
     }
     var availability = node.getSpec().getAvailability();
     if (availability == NodeAvailability.NODE_AVAILABILITY_PAUSE
         || availability == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
-      return Refusal.NOT_AVAILABLE;
+      return NodeFilter.NOT_AVAILABLE;
     }
     if (!has(node, runtime)) {
-      return Refusal.RUNTIME;
+      return NodeFilter.RUNTIME;
     }
     if (Features.level(node) < featureLevel) {
-      return Refusal.OUTDATED;
+      return NodeFilter.OUTDATED;
     }
     if (networkLack(node) != null) {
-      return Refusal.NETWORK;
+      return NodeFilter.NETWORK;
     }
     if (sctp && Networks.lack(node.getDescription(), Ports.SCTP_CAPABILITY) != null) {
-      return Refusal.SCTP;
+      return NodeFilter.SCTP;
     }
     if (!constraintsHold(node)) {
-      return Refusal.CONSTRAINTS;
+      return NodeFilter.CONSTRAINTS;
     }
     if (privileged && !has(node, runtime + ": " + ContainerSettings.PRIVILEGED)) {
-      return Refusal.PRIVILEGED;
+      return NodeFilter.PRIVILEGED;
     }
     if (hardwareLack(node) != null) {
-      return Refusal.HARDWARE;
+      return NodeFilter.HARDWARE;
     }
-    return platformFits(node) ? null : Refusal.PLATFORM;
+    return platformFits(node) ? null : NodeFilter.PLATFORM;
   }
 
   /// Why the node can't give a virtual machine its hardware; null if it can.

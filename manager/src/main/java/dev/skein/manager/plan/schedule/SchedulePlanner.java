@@ -1,14 +1,14 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.FairShare;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -54,7 +54,7 @@ public final class SchedulePlanner implements Planner {
   /// A replica without known data that has failed so often in a row may try another node.
   private static final int RETURNS_MAX = 3;
 
-  private final Occupancy occupancy = new Occupancy();
+  private final ClusterOccupancy occupancy = new ClusterOccupancy();
   // The groups that wait because of a shared volume. A change of another service may release them.
   private final Set<NodeUse.Group> waitingSharers = new HashSet<>();
   // The groups that join namespaces. Any change of an owner's task may release them.
@@ -168,7 +168,7 @@ public final class SchedulePlanner implements Planner {
       while (tasks.hasNext()) {
         var task = tasks.next();
         if (!task.getNodeId().isEmpty()) {
-          placeOn(state.node(task.getNodeId()), task, Refusals.NO_NODE);
+          placeOn(state.node(task.getNodeId()), task, FilterCounts.NO_NODE);
           continue;
         }
         placeAnywhere(group, task, tasks, share, mayUse);
@@ -191,7 +191,7 @@ public final class SchedulePlanner implements Planner {
       for (var task : occupancy.tasks(group).toList()) {
         var home = homes.get(task.getSlot());
         var only = home == null ? task.getNodeId() : home.node().getId();
-        var place = Joiners.place(state, service, task, names, only, placements);
+        var place = NamespaceAffinity.place(state, service, task, names, only, placements);
         var node = place.node();
         var joined = task.toBuilder().setNamespaceOwners(place.owners()).build();
         if (node == null) {
@@ -228,7 +228,7 @@ public final class SchedulePlanner implements Planner {
     }
 
     private boolean returnsTo(Node node, Task task) {
-      var group = Occupancy.group(task);
+      var group = ClusterOccupancy.group(task);
       var requirements = occupancy.requirementsOf(group, state);
       var shared = affinity.choice(group, occupancy);
       if (requirements.refusalOf(node) != null
@@ -240,7 +240,7 @@ public final class SchedulePlanner implements Planner {
       var stopping =
           state.tasksOfSlot(task.getServiceId(), task.getSlot()).stream()
               .filter(old -> old.getNodeId().equals(node.getId()) && !TaskStates.wantsToRun(old))
-              .anyMatch(old -> Lineage.mayStillRun(old, state));
+              .anyMatch(old -> SlotHistory.mayStillRun(old, state));
       var hasRoom = occupancy.refusalOf(node, group, requirements) == null;
       if (hasRoom && (!stopping || task.getDesiredState() != TaskState.TASK_STATE_RUNNING)) {
         assign(task, node);
@@ -329,10 +329,10 @@ public final class SchedulePlanner implements Planner {
     private void placeOn(@Nullable Node only, Task task, String otherwise) {
       var node = only == null ? null : asOpenTo(task, only);
       var requirements = occupancy.requirementsOf(task, state);
-      var refusals = new Refusals(requirements.runtime());
-      var refusal = node == null ? Refusal.NOT_READY : requirements.refusalOf(node);
+      var refusals = new FilterCounts(requirements.runtime());
+      var refusal = node == null ? NodeFilter.NOT_READY : requirements.refusalOf(node);
       if (node != null && refusal == null) {
-        refusal = occupancy.refusalOf(node, Occupancy.group(task), requirements);
+        refusal = occupancy.refusalOf(node, ClusterOccupancy.group(task), requirements);
       }
       if (node != null && refusal == null) {
         assign(task, node);
@@ -360,7 +360,7 @@ public final class SchedulePlanner implements Planner {
         var task = next;
         // When a node may run a global service, the reconciler creates another task there.
         if (Slot.of(task).isNowhere() || !nodes.place(node -> assign(task, node))) {
-          var outcome = Refusals.NO_NODE;
+          var outcome = FilterCounts.NO_NODE;
           if (shared != null) {
             waitingSharers.add(group);
             outcome = shared.otherwise();
@@ -386,14 +386,14 @@ public final class SchedulePlanner implements Planner {
 
     /// Whether a start-first replacement that found no node would fit in the old task's place.
     private boolean waitsForTheOldOne(Task task, Requirements requirements) {
-      for (var old : Lineage.of(state, Slot.of(task)).filling()) {
+      for (var old : SlotHistory.of(state, Slot.of(task)).filling()) {
         var node = state.node(old.getNodeId());
         if (old.getSpecVersion() != task.getSpecVersion()
             && TaskStates.isRunning(old)
             && node != null
             && requirements.refusalOf(node) == null) {
           occupancy.giveBack(node.getId(), old);
-          var refusal = occupancy.refusalOf(node, Occupancy.group(task), requirements);
+          var refusal = occupancy.refusalOf(node, ClusterOccupancy.group(task), requirements);
           occupancy.take(node.getId(), old);
           return refusal == null;
         }
@@ -404,13 +404,13 @@ public final class SchedulePlanner implements Planner {
     private String besideTheOldOne(Task task) {
       var service = state.service(task.getServiceId());
       if (service == null) {
-        return Refusals.NO_NODE;
+        return FilterCounts.NO_NODE;
       }
       var spec = service.getSpec();
       return "no node has room for a second task of %s beside the old one; use --%s-order stop-first%s"
           .formatted(
               spec.getName(),
-              Updates.isRollingBack(service) ? "rollback" : "update",
+              UpdateStates.isRollingBack(service) ? "rollback" : "update",
               spec.hasMaxUnavailable() && spec.getMaxUnavailable() == 0
                   ? " --max-unavailable 1"
                   : "");
@@ -429,7 +429,8 @@ public final class SchedulePlanner implements Planner {
       plan.update(assigned);
     }
 
-    private void explain(Task task, Requirements requirements, Refusals refusals, String outcome) {
+    private void explain(
+        Task task, Requirements requirements, FilterCounts refusals, String outcome) {
       explain(
           task,
           refusals.text(waitsForTheOldOne(task, requirements) ? besideTheOldOne(task) : outcome));

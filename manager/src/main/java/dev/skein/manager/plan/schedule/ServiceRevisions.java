@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.DisruptionBudget;
-import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.model.Mode;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -98,6 +98,6 @@ public final class ServiceRevisions {
   /// A revision that the service no longer knows counts as different.
   private boolean isSameContent(long specVersion) {
     var revision = Revisions.find(service, specVersion);
-    return revision != null && TaskContent.isSame(revision, current);
+    return revision != null && TaskChangeRules.isSame(revision, current);
   }
 }

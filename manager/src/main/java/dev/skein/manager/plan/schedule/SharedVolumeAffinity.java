@@ -51,7 +51,7 @@ public final class SharedVolumeAffinity {
   }
 
   /// The nodes for the next task of a group; null if no shared volume restricts it.
-  @Nullable Choice choice(NodeUse.Group group, Occupancy occupancy) {
+  @Nullable Choice choice(NodeUse.Group group, ClusterOccupancy occupancy) {
     var own = occupancy.requirementsOf(group, state);
     var service = state.service(group.serviceId());
     var stack = service == null ? "" : Stacks.owner(Kinds.SERVICE, service);
@@ -74,7 +74,7 @@ public final class SharedVolumeAffinity {
         return new Choice(
             Set.of(node.getId()),
             true,
-            sharer.volume().startsWith(Joiners.NAMESPACES)
+            sharer.volume().startsWith(NamespaceAffinity.NAMESPACES)
                 ? "waiting for node %s, to run beside %s, because services share the %s"
                     .formatted(NodeNames.of(node), sharer.service().getName(), sharer.volume())
                 : "waiting for node %s, which has the shared %s of %s"
@@ -88,17 +88,18 @@ public final class SharedVolumeAffinity {
   }
 
   /// The same for one task, which may also have to suit the services that share its namespaces.
-  @Nullable Choice choice(Task task, Occupancy occupancy) {
-    var choice = choice(Occupancy.group(task), occupancy);
+  @Nullable Choice choice(Task task, ClusterOccupancy occupancy) {
+    var choice = choice(ClusterOccupancy.group(task), occupancy);
     var service = state.service(task.getServiceId());
     var specs = service == null ? null : members.get(Stacks.owner(Kinds.SERVICE, service));
     return choice != null || service == null || specs == null
         ? choice
-        : Joiners.nodesFor(state, service, task.getSlot(), specs);
+        : NamespaceAffinity.nodesFor(state, service, task.getSlot(), specs);
   }
 
   /// The first task decides for all, so it needs a node that suits as many of them as possible.
-  private Choice first(NodeUse.Group group, List<SharedVolumes.Use> sharers, Occupancy occupancy) {
+  private Choice first(
+      NodeUse.Group group, List<SharedVolumes.Use> sharers, ClusterOccupancy occupancy) {
     var own = occupancy.requirementsOf(group, state);
     var all = sharers.stream().map(sharer -> requirements(sharer.service())).toList();
     var nodes = new ArrayList<>(state.nodes().values());
@@ -111,7 +112,7 @@ public final class SharedVolumeAffinity {
     var together = requirements(together(sharers));
     prefer(nodes, node -> occupancy.refusalOf(node, group, together) == null);
     return new Choice(
-        nodes.stream().map(Node::getId).collect(Collectors.toSet()), false, Refusals.NO_NODE);
+        nodes.stream().map(Node::getId).collect(Collectors.toSet()), false, FilterCounts.NO_NODE);
   }
 
   private static void prefer(List<Node> nodes, Predicate<Node> wish) {
@@ -154,7 +155,7 @@ public final class SharedVolumeAffinity {
       if (!names.isEmpty() && nodes.isEmpty()) {
         warnings.add(
             volumes.group(name).stream()
-                    .anyMatch(use -> use.volume().startsWith(Joiners.NAMESPACES))
+                    .anyMatch(use -> use.volume().startsWith(NamespaceAffinity.NAMESPACES))
                 ? "services %s share namespaces or volumes, but their constraints or their data keep them from running on one node"
                     .formatted(String.join(", ", names))
                 : "services %s share volumes, but their constraints or their data keep them from running on one node, and each node has its own volumes"
@@ -182,7 +183,7 @@ public final class SharedVolumeAffinity {
                 specs.merge(
                     name, service.getSpec(), (next, now) -> now.getVolumeRoaming() ? now : next));
     members.put(stack, specs.values());
-    return new SharedVolumes(Joiners.asSharers(specs.values()));
+    return new SharedVolumes(NamespaceAffinity.asSharers(specs.values()));
   }
 
   /// The nodes that have the data of a service's replicas, by slot. The service need not exist.
@@ -196,7 +197,7 @@ public final class SharedVolumeAffinity {
   }
 
   /// The nodes of a service's tasks, also of those that have not started or were placed just now.
-  private Stream<Node> places(SharedVolumes.Use sharer, Occupancy occupancy) {
+  private Stream<Node> places(SharedVolumes.Use sharer, ClusterOccupancy occupancy) {
     var spec = sharer.service();
     var service = state.serviceByName(spec.getName());
     if (service == null) {
@@ -209,7 +210,8 @@ public final class SharedVolumeAffinity {
         // Namespaces hold no data, so their tasks leave a drained node one after the other.
         .filter(
             node ->
-                !Requirements.isDrained(node) || !sharer.volume().startsWith(Joiners.NAMESPACES))
+                !Requirements.isDrained(node)
+                    || !sharer.volume().startsWith(NamespaceAffinity.NAMESPACES))
         .filter(requirements(spec)::constraintsHold);
   }
 

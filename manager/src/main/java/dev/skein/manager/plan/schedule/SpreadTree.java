@@ -13,7 +13,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Chooses the nodes for a group's tasks: spread evenly over the values of each label, outermost
-/// first, then the best [Candidate] among the nodes that have these values.
+/// first, then the best [RankedNode] among the nodes that have these values.
 ///
 /// The service's own tasks and failures can only move a node back from its rank in the [NodeOrder].
 /// So nodes are examined in that order, and only while the next one could beat the best one found:
@@ -22,14 +22,14 @@ import org.jspecify.annotations.Nullable;
 final class SpreadTree {
   private final NodeUse.Group group;
   private final Requirements requirements;
-  private final Occupancy occupancy;
+  private final ClusterOccupancy occupancy;
   private final SharedVolumeAffinity.@Nullable Choice shared;
   private final Instant now;
   private final List<String> labels;
   private final boolean packs;
-  private final Refusals refusals;
+  private final FilterCounts refusals;
   private final Branch root = new Branch();
-  private final List<Candidate> nodes;
+  private final List<RankedNode> nodes;
   private int examined;
 
   /// The nodes that share the values of the outer labels.
@@ -38,7 +38,7 @@ final class SpreadTree {
     final SortedMap<String, Branch> branches = new TreeMap<>();
 
     /// The examined nodes, if there is no further label.
-    final PriorityQueue<Candidate> candidates = new PriorityQueue<>();
+    final PriorityQueue<RankedNode> candidates = new PriorityQueue<>();
 
     /// The service's tasks on all suitable nodes of the branch, including dropped ones.
     int copies;
@@ -49,7 +49,7 @@ final class SpreadTree {
   SpreadTree(
       NodeUse.Group group,
       ClusterState state,
-      Occupancy occupancy,
+      ClusterOccupancy occupancy,
       NodeOrder order,
       SharedVolumeAffinity.@Nullable Choice shared,
       Instant now) {
@@ -62,7 +62,7 @@ final class SpreadTree {
     this.packs =
         Defaults.placementStrategy(requirements.placement(), state.cluster())
             == PlacementStrategy.PLACEMENT_STRATEGY_BINPACK;
-    this.refusals = new Refusals(requirements.runtime());
+    this.refusals = new FilterCounts(requirements.runtime());
     this.nodes = order.sortedFor(requirements.reservations(), packs);
     if (!labels.isEmpty()) {
       order.places(labels).forEach(values -> branch(values, 0));
@@ -87,7 +87,7 @@ final class SpreadTree {
 
   /// Finds the best node with room for one task; false when none is left.
   ///
-  /// @param assign must take the task's room on the node in the [Occupancy]
+  /// @param assign must take the task's room on the node in the [ClusterOccupancy]
   boolean place(Consumer<Node> assign) {
     return place(root, labels.size(), assign);
   }
@@ -116,7 +116,7 @@ final class SpreadTree {
     return least;
   }
 
-  private boolean place(PriorityQueue<Candidate> candidates, Consumer<Node> assign) {
+  private boolean place(PriorityQueue<RankedNode> candidates, Consumer<Node> assign) {
     while (true) {
       while (examined < nodes.size()
           && (candidates.isEmpty() || nodes.get(examined).compareTo(candidates.element()) < 0)) {
@@ -140,7 +140,7 @@ final class SpreadTree {
     var next = nodes.get(examined++);
     var refusal = requirements.refusalOf(next.node);
     if (refusal == null && shared != null && shared.excludes(next.node)) {
-      refusal = Refusal.SHARED_VOLUME;
+      refusal = NodeFilter.SHARED_VOLUME;
     }
     if (refusal == null) {
       branch(SpreadLabels.values(next.node, labels), 0).candidates.add(ranked(next));
@@ -149,7 +149,7 @@ final class SpreadTree {
     }
   }
 
-  private Candidate ranked(Candidate candidate) {
+  private RankedNode ranked(RankedNode candidate) {
     candidate.rank(
         requirements.reservations(),
         packs,
@@ -159,7 +159,7 @@ final class SpreadTree {
   }
 
   /// The refusals of all unsuitable nodes, and of those that were found to have no room.
-  Refusals refusals() {
+  FilterCounts refusals() {
     while (examined < nodes.size()) {
       examineNext();
     }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// loaded when first asked about. Owned by one thread.
 public final class TrialPlacement {
   private final ClusterState state;
-  private final Occupancy occupancy = new Occupancy();
+  private final ClusterOccupancy occupancy = new ClusterOccupancy();
   private final Set<String> loaded = new HashSet<>();
   private final Map<String, ServiceRevisions> services = new HashMap<>();
 
@@ -46,13 +46,13 @@ public final class TrialPlacement {
   }
 
   /// Why the scheduler would not place all of these tasks on the node; null if it would.
-  public @Nullable Refusal refusalOf(Node node, List<Task> tasks) {
+  public @Nullable NodeFilter refusalOf(Node node, List<Task> tasks) {
     use(node.getId());
     var task = tasks.getFirst();
     var asked = occupancy.requirementsOf(task, state);
     var refusal = asked.refusalOf(node);
     if (refusal == null) {
-      refusal = occupancy.refusalOf(node, Occupancy.group(task), asked);
+      refusal = occupancy.refusalOf(node, ClusterOccupancy.group(task), asked);
     }
     if (refusal == null && tasks.size() > 1) {
       var assigned = assign(task, node);
@@ -65,7 +65,7 @@ public final class TrialPlacement {
   /// Why the node can't be the home of a task like this one, in words; null if it can.
   public @Nullable String whyNot(Node node, Task task) {
     var refusal = refusalOf(node, List.of(task));
-    return refusal == null || refusal == Refusal.STARTING
+    return refusal == null || refusal == NodeFilter.STARTING
         ? null
         : PlacementReasons.reason(
             refusal, node, task, occupancy.requirementsOf(task, state), occupancy);

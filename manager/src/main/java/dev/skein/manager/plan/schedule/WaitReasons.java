@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -19,7 +19,7 @@ public final class WaitReasons {
 
   private final ClusterState state;
   private final Map<NodeUse.Group, String> reasons = new HashMap<>();
-  private final Occupancy occupancy = new Occupancy();
+  private final ClusterOccupancy occupancy = new ClusterOccupancy();
   private final Map<NodeUse.Group, Set<Integer>> slotsWithHome = new HashMap<>();
 
   public WaitReasons(ClusterState state) {
@@ -50,13 +50,13 @@ public final class WaitReasons {
   private static NodeUse.Group group(Task task) {
     return waitsForPorts(task)
         ? new NodeUse.Group(task.getServiceId(), ANY_VERSION)
-        : Occupancy.group(task);
+        : ClusterOccupancy.group(task);
   }
 
   /// Whether the task waits for ports or for any suitable node. A global service's task has its own
   /// node from the start, and a replica with a volume its own reason.
   private boolean isWaiting(Task task) {
-    return Lineage.wasNeverAssigned(task)
+    return SlotHistory.wasNeverAssigned(task)
         && TaskStates.wantsToRun(task)
         && (waitsForPorts(task) || (task.getNodeId().isEmpty() && !hasHome(task)));
   }
@@ -64,7 +64,7 @@ public final class WaitReasons {
   private boolean hasHome(Task task) {
     return slotsWithHome
         .computeIfAbsent(
-            Occupancy.group(task),
+            ClusterOccupancy.group(task),
             group ->
                 occupancy.requirementsOf(group, state).homes(state, group.serviceId()).keySet())
         .contains(task.getSlot());

@@ -1,11 +1,11 @@
 package dev.skein.manager.route.query;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
+import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.ExplainServiceResponse;

@@ -1,7 +1,7 @@
 package dev.skein.manager.route.state;
 
-import dev.skein.manager.fact.Endpoints;
-import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.PortConfig;
@@ -26,7 +26,7 @@ public final class RoutePorts {
     var needed = needed(spec);
     if (!present.isEmpty() && present.containsAll(needed)) {
       var kept = with(spec, present);
-      if (!TaskContent.isNewRevision(before, kept)) {
+      if (!TaskChangeRules.isNewRevision(before, kept)) {
         return kept;
       }
     }
@@ -38,7 +38,7 @@ public final class RoutePorts {
     var needed = new LinkedHashSet<Integer>();
     spec.getRoutesList().forEach(route -> needed.add(route.getTargetPort()));
     for (var port : spec.getEndpointSpec().getPortsList()) {
-      if (!Endpoints.isHostMode(port) && Ports.protocol(port) == Protocol.PROTOCOL_TCP) {
+      if (!ServicePorts.isHostMode(port) && Ports.protocol(port) == Protocol.PROTOCOL_TCP) {
         needed.remove(port.getTargetPort());
       }
     }

@@ -1,10 +1,10 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.ApiToken;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
@@ -224,7 +224,7 @@ final class MeshTable {
     return port.getTargetPort() == published.getTargetPort()
         && Ports.protocol(port) == Ports.protocol(published)
         // Other nodes can't reach such a port.
-        && !(Endpoints.isHostMode(port) && !port.getHostAddr().isEmpty());
+        && !(ServicePorts.isHostMode(port) && !port.getHostAddr().isEmpty());
   }
 
   /// The update for a node of this feature level. An older program would open a port with an

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.feed;
 
-import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.service.state.TaskTemplates;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.RuntimeKind;

@@ -1,10 +1,10 @@
 package dev.skein.manager.session.network;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.TaskTemplates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
@@ -95,7 +95,7 @@ public final class NetworkMembers {
           add(members, endpoint, node, container.getAttachment());
         }
       }
-    } else if (!Lineage.wasNeverAssigned(task)
+    } else if (!SlotHistory.wasNeverAssigned(task)
         && !TaskStates.isTerminal(task.getStatus().getState())) {
       task.getAttachmentsList()
           .forEach(each -> add(members, endpoint(state, task, node), node, each));

@@ -1,10 +1,10 @@
 package dev.skein.manager.vm.admission;
 
 import dev.skein.manager.capacity.rearrange.Rearrangements;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Slot;
-import dev.skein.manager.plan.reconcile.ReconcilePlanner;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.reconcile.ReconcilePlanner;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.vm.state.Migrations;
@@ -138,7 +138,7 @@ public final class DiskWarnings {
   }
 
   private static String warning(ClusterState state, Task task) {
-    var name = Services.replicaName(state, task.getId());
+    var name = ServiceStates.replicaName(state, task.getId());
     var node = VolumeJobs.nodeName(state, task.getNodeId());
     return setsAside(state, task)
         ? "the disk of %1$s is discarded with all that was written to it. Node %2$s keeps it for %3$d days, unless later disks of this replica displace it: \"skein volume recover %1$s VOLUME\" brings it back for --keep-disk VOLUME"

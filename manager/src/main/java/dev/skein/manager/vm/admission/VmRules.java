@@ -2,9 +2,9 @@ package dev.skein.manager.vm.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.TaskTemplates;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Mounts;

@@ -1,10 +1,10 @@
 package dev.skein.manager.vm.plan;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -79,7 +79,7 @@ public final class MigrationRules {
   /// Tells a user of a task that moves cold.
   public static String warning(ClusterState state, Task task, String whyNot) {
     return "%s can't migrate, and has to stop: %s"
-        .formatted(Services.replicaName(state, task.getId()), whyNot);
+        .formatted(ServiceStates.replicaName(state, task.getId()), whyNot);
   }
 
   /// What ties the task to its node; null for nothing.
@@ -90,8 +90,8 @@ public final class MigrationRules {
     }
     if (!TaskStates.isRunning(task)
         || !task.getStatus().hasVm()
-        || Lineage.isLost(task, state)
-        || !Lineage.of(state, Slot.of(task)).filling().equals(List.of(task))) {
+        || SlotHistory.isLost(task, state)
+        || !SlotHistory.of(state, Slot.of(task)).filling().equals(List.of(task))) {
       return "it does not run, or is being stopped or replaced";
     }
     if (task.getSlot() == 0) {
@@ -159,7 +159,7 @@ public final class MigrationRules {
           && revisions(state, task).of(task).getTask().getContainerSpec().getMountsList().stream()
               .anyMatch(mount -> mount.getTarget().equals(Vms.KEPT_TARGET))) {
         return "%s, which the kept disk of %s pins: first give the service a --cpu-model and a --machine-type that both nodes have"
-            .formatted(lack, Services.replicaName(state, task.getId()));
+            .formatted(lack, ServiceStates.replicaName(state, task.getId()));
       }
     }
     return null;

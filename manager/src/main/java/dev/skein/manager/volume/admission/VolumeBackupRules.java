@@ -2,9 +2,9 @@ package dev.skein.manager.volume.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.cron.CronException;
-import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.cron.CronException;
+import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.Repositories;
 import dev.skein.manager.volume.state.VolumeLocator;

@@ -1,9 +1,9 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.ClaimHolders;

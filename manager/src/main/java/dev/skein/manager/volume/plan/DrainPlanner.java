@@ -1,11 +1,11 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
@@ -243,7 +243,7 @@ public final class DrainPlanner implements Planner {
                     .anyMatch(service -> service != null && VolumeLocator.binds(state, service)))
         .sorted(
             Comparator.comparing(
-                group -> group.tasks().stream().noneMatch(Lineage::wasNeverAssigned)))
+                group -> group.tasks().stream().noneMatch(SlotHistory::wasNeverAssigned)))
         .toList();
   }
 

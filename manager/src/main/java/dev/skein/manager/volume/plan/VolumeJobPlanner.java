@@ -6,11 +6,6 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 
-import dev.skein.manager.fact.DisruptionBudget;
-import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Services;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
@@ -18,6 +13,11 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -212,7 +212,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
         var isLimited = service.getSpec().hasMaxUnavailable();
         var budget = DisruptionBudget.of(state, service);
         // Without a limit, only what no user has asked for takes its turn, as in a drain.
-        if (Jobs.isJob(service)
+        if (JobRuns.isJob(service)
             || budget.unavailable() == 0
             || (!isLimited && job.getOrigin().isEmpty())
             || tasks.stream().allMatch(task -> budget.move(Slot.of(task), false))) {
@@ -283,7 +283,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
     private void stop(VolumeJob job) {
       var tasks = VolumeJobs.tasksOf(state, job).stream().filter(TaskStates::wantsToRun).toList();
       for (var slot : tasks.stream().map(Slot::of).distinct().toList()) {
-        var lineage = Lineage.of(state, slot);
+        var lineage = SlotHistory.of(state, slot);
         var live = lineage.filling().stream().filter(TaskStates::isLive).toList();
         var last = live.getLast();
         var isEmptied = tasks.containsAll(live);
@@ -291,7 +291,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
             .filter(task -> isEmptied || tasks.contains(task))
             .forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
         var service = revisions(last);
-        if (isEmptied && Services.getsTasks(service.service())) {
+        if (isEmptied && ServiceStates.getsTasks(service.service())) {
           plan.create(
               factory
                   .successor(service.service(), last, slot, TaskState.TASK_STATE_READY, now)
@@ -337,7 +337,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
         }
       }
       return tasks.stream()
-          .filter(task -> TaskStates.wantsToRun(task) && !Lineage.wasNeverAssigned(task))
+          .filter(task -> TaskStates.wantsToRun(task) && !SlotHistory.wasNeverAssigned(task))
           .filter(task -> !task.getNodeId().equals(nodeId) && VolumeJobs.concerns(state, job, task))
           .toList();
     }

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.plan;
 
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Services;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -127,7 +127,7 @@ public final class VolumeJobRules {
     refusal = refusal == null ? busy(task, draft.getTargetNodeId()) : refusal;
     if (refusal != null) {
       throw Rejection.precondition(
-          "%s can't migrate: %s", Services.replicaName(state, task.getId()), refusal);
+          "%s can't migrate: %s", ServiceStates.replicaName(state, task.getId()), refusal);
     }
     var job = begin(draft.setType(Migrations.TYPE).setTaskId(task.getId()), group);
     migrations.add(job);
@@ -262,7 +262,7 @@ public final class VolumeJobRules {
             .formatted(
                 VolumeJobs.nodeName(state, job.getTargetNodeId()),
                 Migrations.is(job)
-                    ? Services.replicaName(state, job.getTaskId())
+                    ? ServiceStates.replicaName(state, job.getTaskId())
                     : "volume " + String.join(", ", job.getVolumesList()),
                 refusal);
   }

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.schedule.TrialPlacement;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;

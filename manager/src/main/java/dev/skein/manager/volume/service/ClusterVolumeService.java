@@ -3,7 +3,6 @@ package dev.skein.manager.volume.service;
 import com.google.protobuf.Empty;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Mutations;
-import dev.skein.manager.fact.Services;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
@@ -11,6 +10,7 @@ import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.stack.StackBinds;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.vm.state.Migrations;
@@ -163,7 +163,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
         && state.tasksOfService(named.getId()).stream().filter(TaskStates::isLive).count() > 1) {
       throw Rejection.invalid(
           "service %s has several tasks: name one, as in %s",
-          request.getTask(), Services.replicaName(state, task.getId()));
+          request.getTask(), ServiceStates.replicaName(state, task.getId()));
     }
     var to = request.getTo().isEmpty() ? "" : Lookup.node(state, request.getTo()).getId();
     var asked = request.toBuilder().setTask(task.getId()).setTo(to);
@@ -187,7 +187,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
       answer
           .getReplacementBuilder()
           .setTaskId(decided.id())
-          .setTask(Services.replicaName(state, task.getId()))
+          .setTask(ServiceStates.replicaName(state, task.getId()))
           .setSource(VolumeJobs.nodeName(state, task.getNodeId()))
           .setTarget(VolumeJobs.nodeName(state, created.getTask().getNodeId()));
       return answer.build();

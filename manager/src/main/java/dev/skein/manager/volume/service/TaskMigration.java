@@ -2,12 +2,12 @@ package dev.skein.manager.volume.service;
 
 import dev.skein.manager.capacity.rearrange.MovableTasks;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Services;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.VolumeJobRules;
@@ -63,7 +63,7 @@ record TaskMigration(
 
   private Change cold(ClusterState state, Task task, VolumeJob.Builder draft, @Nullable Node named)
       throws Rejection {
-    var name = Services.replicaName(state, task.getId());
+    var name = ServiceStates.replicaName(state, task.getId());
     var group = Migrations.group(state, task);
 
     var targets = new VolumeTargets(state);

@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.service;
 
-import dev.skein.manager.fact.Services;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -25,7 +25,7 @@ public final class VolumeJobViews {
             .setJob(job)
             .setSource(VolumeJobs.nodeName(state, job.getSourceNodeId()))
             .setTarget(VolumeJobs.nodeName(state, job.getTargetNodeId()));
-    status.setTask(Services.replicaName(state, job.getTaskId()));
+    status.setTask(ServiceStates.replicaName(state, job.getTaskId()));
     if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE && job.hasStoppedAt()) {
       addRestart(state, job, status);
     }

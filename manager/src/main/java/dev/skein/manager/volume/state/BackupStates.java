@@ -1,7 +1,7 @@
 package dev.skein.manager.volume.state;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.fact.cron.CronSchedule;
+import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Schedule;
 import dev.skein.proto.v1.Service;

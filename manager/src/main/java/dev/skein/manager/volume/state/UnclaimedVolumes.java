@@ -1,7 +1,7 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.manager.fact.Lineage;
-import dev.skein.manager.fact.Slot;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator.Home;
 import dev.skein.model.AnonymousVolumes;
@@ -114,7 +114,7 @@ public final class UnclaimedVolumes {
         if (Revisions.isCurrent(service, task) && !task.getNodeId().isEmpty()) {
           taken.add(task.getNodeId());
           // A start-first successor must find the data too, so only a lone task closes its slot.
-          if (Lineage.of(state, Slot.of(task)).filling().size() == 1) {
+          if (SlotHistory.of(state, Slot.of(task)).filling().size() == 1) {
             placed.add(task.getSlot());
           }
         }
@@ -278,7 +278,7 @@ public final class UnclaimedVolumes {
     }
     var last =
         state.tasksOfSlot(service.getId(), task.getSlot()).stream()
-            .filter(each -> !Lineage.wasNeverAssigned(each))
+            .filter(each -> !SlotHistory.wasNeverAssigned(each))
             .max(Comparator.comparing(Task::getCreatedAt, Times::compare))
             .map(Task::getNodeId)
             .orElse("");

@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.manager.fact.TaskTemplates;
+import dev.skein.manager.service.state.TaskTemplates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.NodePaths;

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Services;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
@@ -136,7 +136,7 @@ public final class VolumeJobs {
   public static List<Task> tasksOf(ClusterState state, VolumeJob job) {
     return state.tasksOfNode(job.getSourceNodeId()).stream()
         .filter(task -> !TaskStates.isTerminal(task.getStatus().getState()))
-        .filter(task -> !Lineage.wasNeverAssigned(task) && concerns(state, job, task))
+        .filter(task -> !SlotHistory.wasNeverAssigned(task) && concerns(state, job, task))
         .toList();
   }
 
@@ -179,7 +179,7 @@ public final class VolumeJobs {
         .formatted(
             switch (job.getType()) {
               case VOLUME_JOB_TYPE_MIGRATION ->
-                  "migration of " + Services.replicaName(state, job.getTaskId());
+                  "migration of " + ServiceStates.replicaName(state, job.getTaskId());
               case VOLUME_JOB_TYPE_BACKUP -> "backup of volume " + volumes;
               case VOLUME_JOB_TYPE_RESTORE -> "restore of volume " + volumes;
               case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED ->

@@ -3,9 +3,9 @@ package dev.skein.manager.capacity.rearrange;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.fact.DisruptionBudget;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -65,7 +65,7 @@ class RearrangePlannerTest {
         && task.getStatus().getState() != TaskState.TASK_STATE_RUNNING;
   }
 
-  /// So that moves need not ask the service's [dev.skein.manager.fact.DisruptionBudget].
+  /// So that moves need not ask the service's [dev.skein.manager.service.state.DisruptionBudget].
   @Test
   void movesNeverLowerTheNumberOfReplicasThatServeHoweverManyThereAreAtOnce() {
     lopsided(6);

@@ -1,6 +1,7 @@
 package dev.skein.worker.agent.task;
 
-/// An operation that [TaskMachine] requests for its task. An event reports its success or failure.
+/// An operation that [TaskStateMachine] requests for its task. An event reports its success or
+/// failure.
 public enum TaskEffect {
   /// Prepare the task: answered by [TaskEvent.Prepared] or [TaskEvent.PrepareFailed].
   PREPARE,

@@ -11,7 +11,7 @@ import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.worker.agent.SimulatedRuntime;
 import dev.skein.worker.agent.task.TaskEvent;
-import dev.skein.worker.agent.task.TaskMachineTest;
+import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.TaskSpec;
@@ -80,7 +80,7 @@ final class ProberTest {
   }
 
   private TaskEvent.Probed probe(String... test) throws InterruptedException {
-    var assigned = TaskMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING).toBuilder();
+    var assigned = TaskStateMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING).toBuilder();
     assigned
         .getSpecBuilder()
         .getContainerSpecBuilder()

@@ -10,8 +10,8 @@ import dev.skein.worker.agent.Lab;
 import dev.skein.worker.agent.SimulatedRuntime;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
-import dev.skein.worker.agent.task.TaskMachine;
-import dev.skein.worker.agent.task.TaskMachineTest;
+import dev.skein.worker.agent.task.TaskStateMachine;
+import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.TaskSpec;
@@ -48,10 +48,10 @@ final class TaskRunnerTest {
   private final CountDownLatch go = new CountDownLatch(1);
 
   private WorkerTask task(String id) {
-    var assigned = TaskMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING);
+    var assigned = TaskStateMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING);
     var named = AssignedTask.newBuilder(assigned);
     named.getTaskBuilder().setId(id);
-    return TaskMachine.assigned(named.build(), Instant.EPOCH).task();
+    return TaskStateMachine.assigned(named.build(), Instant.EPOCH).task();
   }
 
   /// Prepares when it is told to, and so do its tasks end.

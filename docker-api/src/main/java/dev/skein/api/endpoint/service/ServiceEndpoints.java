@@ -1,0 +1,247 @@
+package dev.skein.api.endpoint.service;
+
+import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import com.google.gson.JsonObject;
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.ServiceNames;
+import dev.skein.api.endpoint.image.ProcessImage;
+import dev.skein.api.endpoint.image.RegistryEndpoints;
+import dev.skein.api.endpoint.log.LogStream;
+import dev.skein.api.http.Response;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.AuditMode;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.WarningsReply;
+import dev.skein.model.Features;
+import dev.skein.model.ServiceCounts;
+import dev.skein.model.SpecDefaults;
+import dev.skein.proto.v1.ConvergenceRequest;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.CreateServiceResponse;
+import dev.skein.proto.v1.CreatedService;
+import dev.skein.proto.v1.ExplainServiceRequest;
+import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.UpdateWarnings;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import java.util.List;
+
+/// `/services`: the swarm's services.
+public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNames names) {
+  /// Generated names to try, as some may be taken.
+  private static final int MAX_NAME_ATTEMPTS = 5;
+
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation("GET /services?filters&status", "service.list", VIEW)
+            .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
+            .answers(Reply.views(Service.class), new ServiceList(control, node)::handle),
+        operation("POST /services/create", "service.create", DEPLOY)
+            .takes(ServiceSpec.class, ServiceEndpoints::spec)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answers(Reply.created(CreatedService.class), this::create),
+        operation("GET /services/{id}?insertDefaults", "service.inspect", VIEW)
+            .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES, Quirk.PAUSES_FAILED_JOBS)
+            .answers(Reply.view(Service.class), this::inspect),
+        operation("POST /services/{id}/update?version&rollback", "service.update", DEPLOY)
+            .takes(ServiceSpec.class, ServiceEndpoints::spec)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_OWN_FIELDS)
+            .answers(UpdateWarnings.class, this::update),
+        operation("POST /skein/v1/services/{id}/preview", "service.preview", DEPLOY)
+            .takes(ServiceSpec.class, ServiceEndpoints::spec)
+            .audited(AuditMode.NEVER)
+            .answers(UpdateWarnings.class, this::preview),
+        operation("POST /skein/v1/services/{id}/promote?version", "service.promote", DEPLOY)
+            .answers(
+                UpdateWarnings.class, request -> send(request, change(request).setPromote(true))),
+        operation("DELETE /services/{id}", "service.remove", DEPLOY)
+            .answers(Reply.view(UpdateWarnings.class), this::remove),
+        operation("GET /skein/v1/services/{id}/explain", "service.explain", VIEW)
+            .answers(ExplainServiceResponse.class, request -> explain(request.parameter("id"))),
+        new LogStream(control, ObjectKind.OBJECT_KIND_SERVICE)
+            .declared("/services/{id}/logs", "service.logs"));
+  }
+
+  private Response inspect(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var found = control.get(ObjectKind.OBJECT_KIND_SERVICE, request.parameter("id"));
+    var service =
+        new ServiceDiscovery(request, control, node).service(found.getObject().getService());
+    if (request.has(Quirk.PAUSES_FAILED_JOBS)
+        && service.hasJobStatus()
+        && !service.getJobStatus().getWaiting()) {
+      service = pausedIfFailed(service);
+    }
+    if (request.has(Quirk.PAUSES_FAILED_JOBS) && hasRemovedNode(service)) {
+      service = pausedIfLost(service);
+    }
+    if (request.flag("insertDefaults")) {
+      service = service.toBuilder().setSpec(SpecDefaults.inserted(service.getSpec())).build();
+    }
+    return Response.json(DockerViews.service(service, null)).at(found.getIndex());
+  }
+
+  private ExplainServiceResponse explain(String ref) throws StatusException {
+    return control.call().explainService(ExplainServiceRequest.newBuilder().setRef(ref).build());
+  }
+
+  /// Docker's client waits until all of a job's tasks have completed, and gives up only on a paused
+  /// update. So a run that has ended short of that is shown as one.
+  private Service pausedIfFailed(Service job) throws StatusException {
+    var run = explain(job.getId());
+    if (!run.getSettled() || run.getAchievedTasks() >= run.getWantedTasks()) {
+      return job;
+    }
+    var shown = job.toBuilder();
+    shown
+        .getUpdateStatusBuilder()
+        .setState(UpdateState.UPDATE_STATE_PAUSED)
+        .setStartedAt(job.getJobStatus().getLastExecution())
+        .setMessage(
+            "the job has failed: %d of %d tasks have completed, and no more will run; see \"docker service ps --no-trunc %s\""
+                .formatted(run.getAchievedTasks(), run.getWantedTasks(), job.getSpec().getName()));
+    return shown.build();
+  }
+
+  private boolean hasRemovedNode(Service service) {
+    var replica = node.replica();
+    var cluster = replica == null ? null : replica.cluster();
+    return cluster != null
+        && cluster.getRemovedNodesList().stream()
+            .flatMap(removed -> removed.getVolumeClaimsList().stream())
+            .anyMatch(claim -> claim.getService().equals(service.getSpec().getName()));
+  }
+
+  /// Docker's client would also wait for ever for a replica whose node was removed.
+  private Service pausedIfLost(Service service) throws StatusException {
+    var found =
+        control
+            .call()
+            .getConvergence(ConvergenceRequest.newBuilder().setRef(service.getId()).build());
+    var shown = service.toBuilder();
+    if (found.getWaitsForRemovedNode()) {
+      shown
+          .getUpdateStatusBuilder()
+          .setState(UpdateState.UPDATE_STATE_PAUSED)
+          .setStartedAt(service.getUpdatedAt())
+          .setMessage(found.getMessage());
+    }
+    return shown.build();
+  }
+
+  private CreatedService create(ApiRequest<ServiceSpec> request) throws StatusException {
+    var asked =
+        CreateServiceRequest.newBuilder()
+            .setSpec(forLeader(request.body()))
+            .setRegistryAuth(RegistryEndpoints.auth(request));
+    var created =
+        asked.getSpec().getName().isEmpty()
+            ? createWithGeneratedName(asked)
+            : control.call().createService(asked.build());
+    request.answerAt(created.getIndex());
+    return CreatedService.newBuilder()
+        .setId(created.getId())
+        .setName(asked.getSpec().getName())
+        .addAllWarnings(created.getWarningsList())
+        .build();
+  }
+
+  private CreateServiceResponse createWithGeneratedName(CreateServiceRequest.Builder named)
+      throws StatusException {
+    for (var attempt = 1; ; attempt++) {
+      named.getSpecBuilder().setName(names.next());
+      try {
+        return control.call().createService(named.build());
+      } catch (StatusException e) {
+        if (e.getStatus().getCode() != Status.Code.ALREADY_EXISTS || attempt == MAX_NAME_ATTEMPTS) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private UpdateWarnings update(ApiRequest<ServiceSpec> request) throws StatusException {
+    var update =
+        change(request)
+            .setRegistryAuth(RegistryEndpoints.auth(request))
+            .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS));
+    var rollback = request.query("rollback");
+    if (rollback == null || rollback.equals("none")) {
+      update.setSpec(forLeader(request.body()));
+    } else if (rollback.equals("previous")) {
+      update.setRollback(true);
+    } else {
+      throw badRequest("invalid 'rollback' value '" + rollback + "', expected previous or none");
+    }
+    return send(request, update);
+  }
+
+  private UpdateWarnings preview(ApiRequest<ServiceSpec> request) throws StatusException {
+    var update =
+        UpdateServiceRequest.newBuilder()
+            .setRef(request.parameter("id"))
+            .setSpec(forLeader(request.body()))
+            .setRegistryAuth(RegistryEndpoints.auth(request));
+    var warnings = control.call().previewServiceUpdate(update.build()).getWarningsList();
+    return UpdateWarnings.newBuilder().addAllWarnings(warnings).build();
+  }
+
+  private static UpdateServiceRequest.Builder change(ApiRequest<?> request) {
+    return UpdateServiceRequest.newBuilder()
+        .setRef(request.parameter("id"))
+        .setVersion(request.objectVersion("service"));
+  }
+
+  private UpdateWarnings send(ApiRequest<?> request, UpdateServiceRequest.Builder update)
+      throws StatusException {
+    var updated = control.call().updateService(update.build());
+    request.answerAt(updated.getVersion().getIndex());
+    return UpdateWarnings.newBuilder().addAllWarnings(updated.getWarningsList()).build();
+  }
+
+  private static ServiceSpec spec(ApiRequest<?> request) {
+    var json = request.json();
+    // Older clients name the networks here. As in Docker, those of the task template win.
+    var beside = new JsonObject();
+    for (var name : List.copyOf(json.keySet())) {
+      if (name.equalsIgnoreCase("Networks")) {
+        beside.add(name, json.remove(name));
+      }
+    }
+    var networks = request.parse(beside, TaskSpec.class);
+    var read = request.parse(json, ServiceSpec.class);
+    if (read.getTaskTemplate().getNetworksCount() == 0 && networks.getNetworksCount() > 0) {
+      read = read.toBuilder().mergeTaskTemplate(networks).build();
+    }
+    return ProcessImage.normalized(read);
+  }
+
+  /// The spec as the user wrote it, unless an older manager may lead: its admission fills in no
+  /// counts. A cluster's level never falls, so an outdated replica does no harm.
+  private ServiceSpec forLeader(ServiceSpec spec) {
+    var replica = node.replica();
+    var cluster = replica == null ? null : replica.cluster();
+    var isLeaderNew = cluster != null && Features.level(cluster) >= Feature.FEATURE_MACHINES_VALUE;
+    return isLeaderNew ? spec : ServiceCounts.filled(spec);
+  }
+
+  private Response remove(ApiRequest<?> request) throws StatusException {
+    var removal = RemoveServiceRequest.newBuilder().setRef(request.parameter("id"));
+    var removed = control.call().removeService(removal.build());
+    return WarningsReply.of(removed.getWarningsList()).at(removed.getIndex());
+  }
+}

@@ -1,0 +1,5 @@
+/// The routes of services, their tasks, configs and secrets.
+@NullMarked
+package dev.skein.api.endpoint.service;
+
+import org.jspecify.annotations.NullMarked;

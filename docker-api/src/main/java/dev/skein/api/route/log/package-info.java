@@ -1,5 +1,0 @@
-/// Streams the logs of services, tasks and containers.
-@NullMarked
-package dev.skein.api.route.log;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Adapts a service's number of replicas to the demand.
-@NullMarked
-package dev.skein.manager.duty.autoscale;
-
-import org.jspecify.annotations.NullMarked;

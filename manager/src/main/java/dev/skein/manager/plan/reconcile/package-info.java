@@ -1,5 +1,0 @@
-/// Gives each service the tasks that it asks for, and no more.
-@NullMarked
-package dev.skein.manager.plan.reconcile;
-
-import org.jspecify.annotations.NullMarked;

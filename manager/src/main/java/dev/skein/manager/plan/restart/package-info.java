@@ -1,5 +1,0 @@
-/// Replaces tasks that ended, that lost their node, or that may not stay where they are.
-@NullMarked
-package dev.skein.manager.plan.restart;
-
-import org.jspecify.annotations.NullMarked;

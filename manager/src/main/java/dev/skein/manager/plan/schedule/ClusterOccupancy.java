@@ -1,0 +1,295 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.service.state.TaskChangeRules;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// The resources used on all nodes, and the tasks that wait for a node. Derived from a state, and
+/// updated to the next by the tasks that differ. Owned by the planning thread.
+final class ClusterOccupancy {
+  private static final Comparator<Task> BY_SLOT =
+      (a, b) ->
+          a.getSlot() != b.getSlot()
+              ? Integer.compare(a.getSlot(), b.getSlot())
+              : a.getId().compareTo(b.getId());
+
+  private ClusterState state = ClusterState.empty();
+  private final Map<String, NodeUse> nodes = new HashMap<>();
+  // The tasks that are to run, by service and node.
+  private final Map<String, Map<String, Integer>> copies = new HashMap<>();
+  private final SortedMap<NodeUse.Group, SortedSet<Task>> waiting = new TreeMap<>();
+  private final Map<NodeUse.Group, Requirements> requirements = new HashMap<>();
+  // Tasks that are accounted as they were placed, not as they are in the state; by id.
+  private final Map<String, Task> planned = new HashMap<>();
+  // The machines that migrate, as they are accounted on their targets.
+  private List<Task> arriving = List.of();
+  private boolean roomMade;
+
+  /// Moves on to another state.
+  ///
+  /// @param dirty contains every task that differs between the last state and this one
+  void moveTo(ClusterState next, Dirty dirty) {
+    roomMade = dirty.everything();
+    if (dirty.everything()) {
+      state = ClusterState.empty();
+      nodes.clear();
+      copies.clear();
+      planned.clear();
+      waiting.clear();
+      requirements.clear();
+      arriving = List.of();
+    }
+    arriving.forEach(task -> account(task, state, -1));
+    arriving = Migrations.arriving(next);
+    arriving.forEach(task -> account(task, next, 1));
+    for (var id : dirty.tasks()) {
+      var placed = planned.remove(id);
+      move(placed != null ? placed : state.task(id), next.task(id), next);
+    }
+    planned.forEach((id, placed) -> move(placed, next.task(id), next));
+    planned.clear();
+    for (var id : dirty.services()) {
+      var service = next.service(id);
+      if (service == null) {
+        requirements.keySet().removeIf(group -> group.serviceId().equals(id));
+        continue;
+      }
+      for (var revision : service.getRevisionsList()) {
+        requirements.computeIfPresent(
+            new NodeUse.Group(id, revision.getVersion()),
+            (group, earlier) -> Requirements.of(revision(group, next), next));
+      }
+    }
+    state = next;
+  }
+
+  private void move(@Nullable Task old, @Nullable Task task, ClusterState next) {
+    if (old != null
+        && task != null
+        && isStarting(old)
+        && isStarting(task)
+        && hasSamePlace(old, task)) {
+      return;
+    }
+    if (old != null) {
+      roomMade |=
+          gaveBack(old, task)
+              || (isStarting(old)
+                  && of(old.getNodeId()).isStarting(group(old))
+                  && (task == null || !isStarting(task)));
+      account(old, state, -1);
+    }
+    if (task != null) {
+      account(task, next, 1);
+    }
+  }
+
+  private static boolean hasSamePlace(Task a, Task b) {
+    return a.getNodeId().equals(b.getNodeId())
+        && a.getSpecVersion() == b.getSpecVersion()
+        && a.getGenericResourcesList().equals(b.getGenericResourcesList());
+  }
+
+  /// Keeps the room that a placed task has [taken][#take] until the next state shows whether the
+  /// placement was committed.
+  void expect(Task placed) {
+    planned.put(placed.getId(), placed);
+    account(group(placed), placed, -1);
+  }
+
+  /// Loads one node's tasks only, to examine a few nodes of a state.
+  void load(ClusterState at, String nodeId) {
+    state = at;
+    for (var task : at.tasksOfNode(nodeId)) {
+      account(task, at, 1);
+    }
+    Migrations.arrivingOn(at, nodeId).forEach(task -> account(task, at, 1));
+  }
+
+  /// Whether the last move may have freed room on a node.
+  boolean roomMade() {
+    return roomMade;
+  }
+
+  /// The groups with tasks that wait for a node.
+  Set<NodeUse.Group> waiting() {
+    return waiting.keySet();
+  }
+
+  /// The waiting groups of one service.
+  Set<NodeUse.Group> waitingOf(String serviceId) {
+    return waiting
+        .subMap(
+            new NodeUse.Group(serviceId, Long.MIN_VALUE),
+            new NodeUse.Group(serviceId, Long.MAX_VALUE))
+        .keySet();
+  }
+
+  /// The tasks of a group that wait for a node, by slot.
+  Stream<Task> tasks(NodeUse.Group group) {
+    return waiting.getOrDefault(group, Collections.emptySortedSet()).stream();
+  }
+
+  NodeUse of(String nodeId) {
+    return nodes.computeIfAbsent(nodeId, id -> new NodeUse());
+  }
+
+  /// The numbers of a service's tasks that are to run, by the id of their node.
+  Map<String, Integer> copiesOf(String serviceId) {
+    return copies.getOrDefault(serviceId, Map.of());
+  }
+
+  int copiesOn(String nodeId, String serviceId) {
+    return copiesOf(serviceId).getOrDefault(nodeId, 0);
+  }
+
+  /// Why the node has no room for one more task of the group; null when it has.
+  @Nullable NodeFilter refusalOf(Node node, NodeUse.Group group, Requirements asked) {
+    return of(node.getId())
+        .refusalOf(node, group, asked, copiesOn(node.getId(), group.serviceId()));
+  }
+
+  /// Reserves room for a task on a node, as if it were assigned; [#giveBack] undoes that.
+  void take(String nodeId, Task task) {
+    reserve(nodeId, task, 1);
+  }
+
+  void giveBack(String nodeId, Task task) {
+    reserve(nodeId, task, -1);
+  }
+
+  private void reserve(String nodeId, Task task, int sign) {
+    var use = of(nodeId);
+    use.reserve(requirementsOf(task, state), task.getGenericResourcesList(), sign);
+    count(nodeId, task, sign);
+    if (!runs(task)) {
+      use.countStarting(group(task), sign);
+    }
+  }
+
+  private void count(String nodeId, Task task, int sign) {
+    of(nodeId).count(sign);
+    var ofService = copies.computeIfAbsent(task.getServiceId(), _ -> new HashMap<>());
+    NodeUse.add(ofService, nodeId, sign);
+    if (ofService.isEmpty()) {
+      copies.remove(task.getServiceId());
+    }
+  }
+
+  static boolean isWaiting(Task task) {
+    return task.getStatus().getState() == TaskState.TASK_STATE_PENDING
+        && TaskStates.wantsToRun(task);
+  }
+
+  private static boolean reserves(Task task) {
+    var status = task.getStatus().getState();
+    return !TaskStates.isBefore(status, TaskState.TASK_STATE_ASSIGNED)
+        && !TaskStates.isTerminal(status);
+  }
+
+  /// A stopping task still holds its reservation, but no longer counts as a copy.
+  private static boolean counts(Task task) {
+    return reserves(task) && TaskStates.wantsToRun(task);
+  }
+
+  private static boolean isStarting(Task task) {
+    return counts(task) && !runs(task);
+  }
+
+  /// Whether the node has nothing to do for the task's start: it runs, or is prepared and waits for
+  /// its restart delay or for its predecessor to stop.
+  private static boolean runs(Task task) {
+    var state = task.getStatus().getState();
+    return state == TaskState.TASK_STATE_RUNNING
+        || (state == TaskState.TASK_STATE_READY && task.getDesiredState() == state);
+  }
+
+  private static boolean gaveBack(Task before, @Nullable Task after) {
+    var reservation = reserves(before) && (after == null || !reserves(after));
+    var copy = counts(before) && (after == null || !counts(after));
+    return reservation || copy;
+  }
+
+  private void account(Task task, ClusterState at, int sign) {
+    if (isWaiting(task)) {
+      account(group(task), task, sign);
+    }
+    if (task.getNodeId().isEmpty()) {
+      return;
+    }
+    var use = of(task.getNodeId());
+    if (reserves(task)) {
+      use.reserve(requirementsOf(task, at), task.getGenericResourcesList(), sign);
+    }
+    if (counts(task)) {
+      count(task.getNodeId(), task, sign);
+    }
+    if (isStarting(task)) {
+      use.countStarting(group(task), sign);
+    }
+    if (TaskStates.hasFailed(task)) {
+      if (sign > 0) {
+        use.addFailure(group(task), task.getId(), Times.instant(task.getUpdatedAt()));
+      } else {
+        use.removeFailure(group(task), task.getId());
+      }
+    }
+  }
+
+  private void account(NodeUse.Group group, Task task, int sign) {
+    if (sign > 0) {
+      waiting.computeIfAbsent(group, each -> new TreeSet<>(BY_SLOT)).add(task);
+      return;
+    }
+    var ofGroup = waiting.get(group);
+    if (ofGroup != null && ofGroup.remove(task) && ofGroup.isEmpty()) {
+      waiting.remove(group);
+    }
+  }
+
+  static NodeUse.Group group(Task task) {
+    return new NodeUse.Group(task.getServiceId(), task.getSpecVersion());
+  }
+
+  /// Kept from the first use on, so that a task gives back what it took. Only the placement may
+  /// change, and that reserves nothing.
+  Requirements requirementsOf(Task task, ClusterState at) {
+    return requirementsOf(group(task), at);
+  }
+
+  Requirements requirementsOf(NodeUse.Group group, ClusterState at) {
+    return requirements.computeIfAbsent(group, _ -> Requirements.of(revision(group, at), at));
+  }
+
+  /// The revision that applies to a group: the current one if it only changes the placement.
+  /// Otherwise waiting tasks would wait for outdated constraints.
+  private static SpecRevision revision(NodeUse.Group group, ClusterState at) {
+    var service = at.service(group.serviceId());
+    if (service == null) {
+      return SpecRevision.getDefaultInstance();
+    }
+    var current = Revisions.current(service);
+    var own = Revisions.find(service, group.specVersion());
+    return own == null || TaskChangeRules.isSame(own, current) ? current : own;
+  }
+}

@@ -1,0 +1,42 @@
+package dev.skein.manager.plan.schedule;
+
+/// The filters by which a node may refuse a task. Explanations list equally frequent ones in this
+/// order.
+public enum NodeFilter {
+  NOT_READY("not ready"),
+  NOT_AVAILABLE("not available for new tasks"),
+  RUNTIME("runtime not available"),
+  OUTDATED("skein is too old for the service"),
+  VOLUME("volume missing"),
+  SHARED_VOLUME("a shared volume is not"),
+  RESOURCES("insufficient resources"),
+  CONSTRAINTS("scheduling constraints not satisfied"),
+  PLATFORM("unsupported platform"),
+  NETWORK("networks not available"),
+  SCTP("SCTP not available"),
+  PRIVILEGED("the daemon setting allow-privileged is off"),
+  HARDWARE("firmware, machine type or CPU model not available"),
+  HOST_PORT("host-mode port already in use"),
+  MAX_REPLICAS("max replicas per node limit exceeded"),
+  STARTING("still starting other tasks of the service");
+
+  private final String text;
+
+  NodeFilter(String text) {
+    this.text = text;
+  }
+
+  /// In a few words.
+  public String text() {
+    return text;
+  }
+
+  /// Part of a sentence, for example `insufficient resources on 2 nodes`.
+  String explain(int nodes, String runtime) {
+    var count = nodes == 1 ? "1 node" : nodes + " nodes";
+    if (this == NOT_READY || this == NOT_AVAILABLE) {
+      return count + " " + text;
+    }
+    return (this == RUNTIME ? "runtime " + runtime + " not available" : text) + " on " + count;
+  }
+}

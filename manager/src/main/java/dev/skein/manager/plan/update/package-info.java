@@ -1,5 +1,0 @@
-/// Rolls a service's tasks from one revision of its spec to another.
-@NullMarked
-package dev.skein.manager.plan.update;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,92 @@
+package dev.skein.manager.service.admission;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.FileReference;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.RuntimeKind.FileArrival;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/// Validates a service's references to secrets and configs.
+public final class FileReferenceRules {
+  /// Most references of a task; in a container each is a mount.
+  public static final int REFERENCES_MAX = 256;
+
+  /// Linux's limit for one part of a path, here for all of it.
+  private static final int TARGET_BYTES = 255;
+
+  private static final Pattern OWNER = Pattern.compile("[0-9]{0,9}");
+  private static final Pattern NO_OWNER = Pattern.compile("0?");
+
+  private FileReferenceRules() {}
+
+  /// @throws Rejection naming the first problem
+  static void check(ClusterState state, TaskSpec spec) throws Rejection {
+    var references = FileReference.of(spec);
+    SpecLimits.checkCount(references.size(), "secrets and configs", REFERENCES_MAX);
+    var files = RuntimeKind.of(spec).files();
+    var taken = new LinkedHashMap<Path, FileReference>();
+    for (var reference : references) {
+      var kind = Kinds.of(reference);
+      var found = state.objects(kind).get(reference.id());
+      if (found == null || !found.getSpec().getName().equals(reference.name())) {
+        throw invalid("%s not found: %s (id '%s')", kind, reference.name(), reference.id());
+      }
+      checkTarget(reference);
+      checkAccess(reference, files);
+      var path =
+          switch (files) {
+            case MOUNTS -> reference.inContainer();
+            case DIRECTORY -> reference.ofProcess();
+          };
+      for (var other : taken.entrySet()) {
+        if (other.getKey().startsWith(path) || path.startsWith(other.getKey())) {
+          throw invalid(
+              "%s and %s have a conflicting target: '%s'",
+              other.getValue(), reference, reference.file().getName());
+        }
+      }
+      taken.put(path, reference);
+    }
+  }
+
+  private static void checkTarget(FileReference reference) throws Rejection {
+    var target = reference.file().getName();
+    var parts = List.of(target.split("/", -1));
+    if (reference.file().getNameBytes().size() > TARGET_BYTES
+        || target.chars().anyMatch(c -> c < ' ' || c > '~')
+        || parts.contains("..")
+        || parts.getLast().isEmpty()
+        || parts.getLast().equals(".")) {
+      throw invalid(
+          "%s: invalid target '%s': use a file's path of up to %d ASCII characters, without '..'",
+          reference, target, TARGET_BYTES);
+    }
+  }
+
+  private static void checkAccess(FileReference reference, FileArrival files) throws Rejection {
+    for (var owner : List.of(reference.file().getUid(), reference.file().getGid())) {
+      if (!OWNER.matcher(owner).matches()) {
+        throw invalid(
+            "%s: invalid uid or gid '%s': use a number of up to 9 digits", reference, owner);
+      }
+      if (files == FileArrival.DIRECTORY && !NO_OWNER.matcher(owner).matches()) {
+        throw invalid(
+            "%s: the files of a process belong to its user: leave uid and gid out", reference);
+      }
+    }
+    // Stack files often have a decimal 644, which Docker takes. Only its lower nine bits count.
+    var mode = reference.file().getMode();
+    if ((mode & ~01777) != 0) {
+      throw invalid("%s: invalid mode 0%o: use 0 to 0777", reference, mode);
+    }
+  }
+}

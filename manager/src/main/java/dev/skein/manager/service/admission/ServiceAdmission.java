@@ -1,0 +1,490 @@
+package dev.skein.manager.service.admission;
+
+import static dev.skein.manager.rpc.Rejection.alreadyExists;
+import static dev.skein.manager.rpc.Rejection.exhausted;
+import static dev.skein.manager.rpc.Rejection.invalid;
+import static dev.skein.manager.rpc.Rejection.precondition;
+
+import dev.skein.manager.image.state.ServiceImages;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.route.admission.RouteLabels;
+import dev.skein.manager.route.admission.RouteRules;
+import dev.skein.manager.route.admission.RouteSecretRules;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.Canary;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.TaskChangeRules;
+import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.vm.admission.VmImageRules;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.state.Repositories;
+import dev.skein.model.ComposeOnly;
+import dev.skein.model.ConvergenceRules;
+import dev.skein.model.Defaults;
+import dev.skein.model.Features;
+import dev.skein.model.FileReference;
+import dev.skein.model.Mode;
+import dev.skein.model.Ports;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.ServiceCounts;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AutoscaleStatus;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.UpdateStatus;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Limits;
+import dev.skein.state.Revisions;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Validates changes to services. Specs are stored as the user wrote them, with their
+/// [ServiceCounts].
+public final class ServiceAdmission {
+  /// The logins of cloud registries take up to 4 KB.
+  private static final int AUTH_BYTES_MAX = 16 << 10;
+
+  private ServiceAdmission() {}
+
+  public static Admitted create(
+      ClusterState state, CreateServiceRequest request, String id, Instant now) throws Rejection {
+    var given = ServiceCounts.filled(request.getSpec());
+    var spec = ServiceNetworkRules.resolved(state, ContainerRules.withoutEmptySettings(given));
+    var warnings = new ArrayList<String>();
+    var level = Features.level(state.cluster());
+    spec = RouteLabels.applied(level, ServiceSpec.getDefaultInstance(), spec, warnings);
+    spec = Repositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
+    spec = VmImageRules.filled(state, ServiceSpec.getDefaultInstance(), spec);
+    ServiceSpecRules.check(spec);
+    VmImageRules.check(state, ServiceSpec.getDefaultInstance(), spec, warnings);
+    FileReferenceRules.check(state, spec.getTaskTemplate());
+    var holder = state.serviceByName(spec.getName());
+    if (holder != null) {
+      throw alreadyExists(
+          "name conflicts with an existing object: service %s already exists%s",
+          holder.getSpec().getName(),
+          holder.getSpec().equals(spec)
+              ? ", exactly as it is described here: an earlier attempt has created it"
+              : "");
+    }
+    checkPublishedPorts(state, id, spec);
+    RouteRules.check(state, id, spec);
+    warnings.addAll(RouteSecretRules.check(state, ServiceSpec.getDefaultInstance(), spec, now));
+    checkTasks(state, 0, spec);
+    if (state.services().size() >= Limits.SERVICES) {
+      throw exhausted(
+          "the cluster has its limit of %d services: remove some first", Limits.SERVICES);
+    }
+    var created = Service.newBuilder().setId(id).setSpec(spec).setSpecVersion(1);
+    if (Mode.of(spec).isJob()) {
+      JobRuns.begin(created, now);
+    }
+    if (spec.hasVolumeBackup()) {
+      created.setBackupsSince(Times.timestamp(now));
+    }
+    warnings.addAll(warnings(state, spec));
+    return Admitted.of(id, ChangeSets.create(withAuth(created.build(), request.getRegistryAuth())))
+        .with(warnings);
+  }
+
+  public static Admitted update(ClusterState state, UpdateServiceRequest request, Instant now)
+      throws Rejection {
+    var service = Lookup.service(state, request.getRef());
+    Mutation.requireVersion(
+        request.hasVersion(), request.getVersion(), service.getSpecIndex(), service.getVersion());
+    if (request.getRollback() && !service.hasPreviousSpec()) {
+      throw precondition(
+          "service %s does not have a previous spec: there is nothing to roll back to",
+          service.getSpec().getName());
+    }
+    if (service.hasOneOff()) {
+      throw precondition("service %s is a one-off run: it can only be removed", request.getRef());
+    }
+    if (request.getPromote()) {
+      return Admitted.of(service.getId(), ChangeSets.update(promoted(service)));
+    }
+    var given = ServiceCounts.filled(request.getSpec());
+    var warnings = new ArrayList<String>();
+    if (request.getKeepBeyondDocker() && !request.getRollback()) {
+      given = ExtensionFields.kept(service.getSpec(), given);
+      given = ComposeOnly.kept(service.getSpec(), given, warnings);
+    }
+    given =
+        RelativeBindMounts.kept(service.getSpec(), given, request.getKeepBeyondDocker(), warnings);
+    var spec =
+        ServiceNetworkRules.resolved(
+            state,
+            request.getRollback()
+                ? UpdateStates.previousSpec(service)
+                : ContainerRules.withoutEmptySettings(given));
+    if (!request.getRollback()) {
+      spec =
+          RouteLabels.applied(Features.level(state.cluster()), service.getSpec(), spec, warnings);
+      spec = VmImageRules.filled(state, service.getSpec(), spec);
+    }
+    spec = Repositories.filled(state, service.getSpec(), spec);
+    ServiceSpecRules.check(spec);
+    FileReferenceRules.check(state, spec.getTaskTemplate());
+    checkUnchangeable(service.getSpec(), spec);
+    if (!request.getRollback()) {
+      checkRuntime(service.getSpec(), spec);
+      VmImageRules.check(state, service.getSpec(), spec, warnings);
+      PlacementRules.checkChange(
+          service.getSpec().getTaskTemplate().getPlacement(),
+          spec.getTaskTemplate().getPlacement());
+    }
+    checkReplicas(service.getSpec(), spec);
+    checkPublishedPorts(state, service.getId(), spec);
+    RouteRules.check(state, service.getId(), spec);
+    warnings.addAll(RouteSecretRules.check(state, service.getSpec(), spec, now));
+    checkTasks(state, tasks(service.getSpec()), spec);
+    var changed =
+        request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);
+    changed = withAuth(changed, request.getRegistryAuth());
+    if (!request.getRollback()) {
+      checkRoom(service, changed);
+    }
+    warnings.addAll(warnings(state, spec));
+    return Admitted.of(service.getId(), ChangeSets.update(changed)).with(warnings);
+  }
+
+  private static Service withAuth(Service service, RegistryAuth auth) throws Rejection {
+    if (auth.getSerializedSize() > AUTH_BYTES_MAX) {
+      throw invalid("the login for the registry is longer than %d bytes", AUTH_BYTES_MAX);
+    }
+    return ServiceImages.withAuth(service, auth);
+  }
+
+  /// Leaves room in the object for the planners, which add ports and update messages: the log must
+  /// never refuse their changes.
+  private static void checkRoom(Service before, Service service) throws Rejection {
+    // The endpoint will hold the ports twice, as asked and as allocated; after a rollback, the
+    // previous ones.
+    var ports =
+        Math.max(
+            service.getSpec().getEndpointSpec().getSerializedSize(),
+            service.getPreviousSpec().getEndpointSpec().getSerializedSize());
+    var growth = 2 * Math.max(0, ports - service.getEndpoint().getSpec().getSerializedSize());
+    // A new revision leaves more, so that a full service can still be scaled.
+    var spare =
+        (service.getRevisionsCount() > before.getRevisionsCount() ? 2 : 1) * SpecLimits.SPEC_BYTES;
+    if (service.getSerializedSize() + growth + spare > Limits.BYTES_PER_OBJECT) {
+      throw exhausted(
+          "service %s has tasks of %d earlier specifications, which take up all its room: wait"
+              + " until its update is over, or roll it back",
+          service.getSpec().getName(), service.getRevisionsCount());
+    }
+  }
+
+  private static List<String> warnings(ClusterState state, ServiceSpec spec) throws Rejection {
+    var task = spec.getTaskTemplate();
+    var warnings = new ArrayList<>(PlacementRules.warnings(task.getPlacement()));
+    warnings.addAll(ContainerRules.warnings(task));
+    warnings.addAll(SpecWarnings.in(spec));
+    warnings.addAll(
+        RouteRules.warnings(state, spec, ServiceNetworkRules.isOnHost(spec.getTaskTemplate())));
+    warnings.addAll(VolumeBackupRules.check(state, spec));
+    warnings.addAll(PortOptionRules.warnings(state, spec.getEndpointSpec().getPortsList()));
+    return warnings;
+  }
+
+  public static Admitted remove(ClusterState state, RemoveServiceRequest request) throws Rejection {
+    var service = Lookup.service(state, request.getRef());
+    return Admitted.of(
+        service.getId(), ChangeSets.update(service.toBuilder().setPendingDelete(true).build()));
+  }
+
+  // ---- Autoscaling
+
+  /// Changes the replicas of an autoscaled service. This is not an update: an update under way
+  /// continues, and there is nothing to roll back.
+  public static Admitted autoscale(ClusterState state, Mutation.Autoscale decided)
+      throws Rejection {
+    var service = state.service(decided.serviceId());
+    if (service == null
+        || service.getPendingDelete()
+        || !service.getSpec().getAutoscale().equals(decided.spec())
+        || Defaults.replicas(service.getSpec()) != decided.from()) {
+      throw precondition(
+          "service %s is not as it was when it was to be %s",
+          decided.serviceId(), decided.message());
+    }
+    // The rest of the spec is already validated.
+    if (decided.to() < Defaults.autoscaleMin(decided.spec())
+        || decided.to() > decided.spec().getMax()) {
+      throw invalid(
+          "service %s may have %d to %d replicas, not %d",
+          service.getSpec().getName(),
+          Defaults.autoscaleMin(decided.spec()),
+          decided.spec().getMax(),
+          decided.to());
+    }
+    var scaled = service.toBuilder();
+    scaled.getSpecBuilder().getModeBuilder().getReplicatedBuilder().setReplicas(decided.to());
+    scaled.setAutoscaleStatus(
+        AutoscaleStatus.newBuilder()
+            .setChangedAt(Times.timestamp(decided.now()))
+            .setFrom(decided.from())
+            .setTo(decided.to())
+            .setMessage(decided.message()));
+    return Admitted.of(service.getId(), ChangeSets.update(scaled.build()));
+  }
+
+  /// For an autoscaled service, users set the bounds and only the leader sets the replicas.
+  private static void checkReplicas(ServiceSpec before, ServiceSpec after) throws Rejection {
+    if (before.hasAutoscale()
+        && after.hasAutoscale()
+        && Defaults.replicas(before) != Defaults.replicas(after)) {
+      throw precondition(
+          "service %s is scaled by itself between %d and %d replicas and cannot be set to %d: give"
+              + " it other bounds by \"service autoscale %s --min N --max N\", or turn that off by"
+              + " \"service autoscale %s --off\"",
+          before.getName(),
+          Defaults.autoscaleMin(before.getAutoscale()),
+          before.getAutoscale().getMax(),
+          Defaults.replicas(after),
+          before.getName(),
+          before.getName());
+    }
+  }
+
+  /// Enforces the cluster's task limit. Asking for fewer tasks than before is always allowed.
+  ///
+  /// @param before tasks that the service's current spec asks for
+  private static void checkTasks(ClusterState state, long before, ServiceSpec spec)
+      throws Rejection {
+    var asked = tasks(spec);
+    if (asked <= before) {
+      return;
+    }
+    var all = asked - before;
+    for (var service : state.services().values()) {
+      all += tasks(service.getSpec());
+    }
+    if (all > SpecLimits.TASKS_OF_ALL) {
+      throw exhausted(
+          "with %d tasks of service %s all services would have %d, and a cluster may have %d: ask"
+              + " for fewer, or scale others down first",
+          asked, spec.getName(), all, SpecLimits.TASKS_OF_ALL);
+    }
+  }
+
+  /// Maximum tasks of a spec; 0 for global services and jobs, which depend on the nodes.
+  private static long tasks(ServiceSpec spec) {
+    return switch (Mode.of(spec)) {
+      case REPLICATED ->
+          spec.hasAutoscale() ? spec.getAutoscale().getMax() : Defaults.replicas(spec);
+      case REPLICATED_JOB -> Defaults.totalCompletions(spec);
+      case GLOBAL, GLOBAL_JOB -> 0;
+    };
+  }
+
+  private static void checkUnchangeable(ServiceSpec before, ServiceSpec after) throws Rejection {
+    if (!before.getName().equals(after.getName())) {
+      throw invalid(
+          "renaming services is not supported: %s cannot become %s",
+          before.getName(), after.getName());
+    }
+    if (Mode.of(before) != Mode.of(after)) {
+      throw invalid(
+          "service mode change is not allowed: %s is %s and cannot become %s, because what counts"
+              + " as its tasks would change; remove it and create it again",
+          before.getName(), Mode.of(before).text(), Mode.of(after).text());
+    }
+  }
+
+  /// A service can't switch between processes and containers: its tasks would need other nodes, and
+  /// its command was written for the old runtime.
+  private static void checkRuntime(ServiceSpec before, ServiceSpec after) throws Rejection {
+    var old = RuntimeKind.of(before.getTaskTemplate());
+    var wanted = RuntimeKind.of(after.getTaskTemplate());
+    if (old != wanted) {
+      throw invalid(
+          "service %s runs %s and cannot be updated to run %s: create another service for that",
+          before.getName(),
+          old.plural()
+              + (old.hasImage() ? " of the image " + image(before) : ", which have no image,"),
+          wanted.hasImage() && !old.hasImage() ? image(after) : wanted.plural());
+    }
+  }
+
+  private static String image(ServiceSpec spec) {
+    return spec.getTaskTemplate().getContainerSpec().getImage();
+  }
+
+  /// Applies a user's update. A paused update resumes. A rotation, or a change without a new
+  /// revision, made during an update belongs to that update: a rollback undoes both. So does any
+  /// change during a rotation: a stack is deployed file by file, then service by service.
+  private static Service updated(
+      ClusterState state, Service service, ServiceSpec spec, Instant now) {
+    var updated = replaced(service, spec, now);
+    var sameRevision = updated.getSpecVersion() == service.getSpecVersion();
+    var present = service.getSpec().getTaskTemplate();
+    var belongs =
+        sameRevision
+            || FileReference.isRotation(present, spec.getTaskTemplate())
+            || FileReference.isRotation(service.getPreviousSpec().getTaskTemplate(), present);
+    if (!(belongs && service.hasPreviousSpec() && isUnderWay(state, service))) {
+      updated.setPreviousSpec(service.getSpec()).setPreviousSpecVersion(service.getSpecVersion());
+    }
+    if (sameRevision
+        && UpdateStates.isRollingBack(service)
+        && !spec.getRollbackConfig().equals(service.getSpec().getRollbackConfig())) {
+      // As an update it would ignore the new options.
+      return updated.setUpdateStatus(rollbackStarted("rollback with changed options", now)).build();
+    }
+    var watched =
+        sameRevision
+            && service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_UPDATING
+            // Failures so far can't be measured against another number of replicas.
+            && Defaults.replicas(spec) == Defaults.replicas(service.getSpec());
+    return watched ? updated.build() : updated.clearUpdateStatus().build();
+  }
+
+  /// The service with new versions of secrets or configs. A job does not run again for them: its
+  /// next tasks get them.
+  public static Service rotated(ClusterState state, Service service, TaskSpec task, Instant now)
+      throws Rejection {
+    var spec = service.getSpec().toBuilder().setTaskTemplate(task).build();
+    if (JobRuns.isJob(service)) {
+      return service.toBuilder().setSpec(spec).build();
+    }
+    var rotated = updated(state, service, spec, now);
+    checkRoom(service, rotated);
+    return rotated;
+  }
+
+  public static boolean isUnderWay(ClusterState state, Service service) {
+    return switch (service.getUpdateStatus().getState()) {
+      case UPDATE_STATE_UPDATING, UPDATE_STATE_PAUSED, UPDATE_STATE_CANARY -> true;
+      case UPDATE_STATE_UNSPECIFIED -> isAboutToBegin(state, service);
+      case UPDATE_STATE_COMPLETED,
+          UPDATE_STATE_ROLLBACK_STARTED,
+          UPDATE_STATE_ROLLBACK_PAUSED,
+          UPDATE_STATE_ROLLBACK_COMPLETED,
+          UNRECOGNIZED ->
+          false;
+    };
+  }
+
+  /// Whether the last change asks for new tasks, and the planner has not replaced any yet.
+  private static boolean isAboutToBegin(ClusterState state, Service service) {
+    if (JobRuns.isJob(service) || service.getPreviousSpecVersion() == service.getSpecVersion()) {
+      return false;
+    }
+    var revisions = new ServiceRevisions(service);
+    return state.tasksOfService(service.getId()).stream()
+        .filter(TaskStates::wantsToRun)
+        .anyMatch(task -> !revisions.isUpToDate(task, state.node(task.getNodeId())));
+  }
+
+  private static Service rolledBack(Service service, ServiceSpec spec, Instant now) {
+    var rolledBack = replaced(service, spec, now);
+    rolledBack.clearPreviousSpec().clearPreviousSpecVersion();
+    if (JobRuns.isJob(service)) {
+      return rolledBack.clearUpdateStatus().build();
+    }
+    return rolledBack
+        .setUpdateStatus(rollbackStarted(ConvergenceRules.MANUAL_ROLLBACK, now))
+        .build();
+  }
+
+  private static UpdateStatus.Builder rollbackStarted(String message, Instant now) {
+    return UpdateStatus.newBuilder()
+        .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
+        .setStartedAt(Times.timestamp(now))
+        .setMessage(message);
+  }
+
+  /// Promotes the current revision's canaries, even before their monitoring period is over.
+  private static Service promoted(Service service) throws Rejection {
+    var state = service.getUpdateStatus().getState();
+    var holdsOrWill =
+        state == UpdateState.UPDATE_STATE_CANARY || state == UpdateState.UPDATE_STATE_UPDATING;
+    if (!holdsOrWill || !Canary.isInForce(service)) {
+      throw precondition(
+          "service %s has no canaries to promote%s",
+          service.getSpec().getName(),
+          state == UpdateState.UPDATE_STATE_PAUSED
+              ? ": its update is paused; update it again to go on, or roll it back"
+              : "; update it with --update-canary");
+    }
+    var promoted = service.toBuilder().setPromotedVersion(service.getSpecVersion());
+    promoted
+        .getUpdateStatusBuilder()
+        .setState(UpdateState.UPDATE_STATE_UPDATING)
+        .setMessage("update promoted");
+    return promoted.build();
+  }
+
+  /// Replaces the spec. If that changes what tasks run, a new revision begins, and a job without a
+  /// schedule runs again. Revision numbers are never reused.
+  private static Service.Builder replaced(Service service, ServiceSpec spec, Instant now) {
+    var replaced = service.toBuilder().setSpec(spec);
+    if (TaskChangeRules.isNewRevision(service.getSpec(), spec)) {
+      replaced
+          .addRevisions(Revisions.retired(service))
+          .setSpecVersion(service.getSpecVersion() + 1);
+    }
+    if (Mode.of(spec).isJob()) {
+      JobRuns.respecify(service, replaced, now);
+    }
+    var was = service.getSpec().getVolumeBackup();
+    var is = spec.getVolumeBackup();
+    if (!was.getSchedule().equals(is.getSchedule())
+        || !was.getTimezone().equals(is.getTimezone())) {
+      replaced.setBackupsSince(Times.timestamp(now));
+    }
+    return replaced;
+  }
+
+  /// An ingress port belongs to one service in the whole cluster. Services may share a host port on
+  /// different nodes, but it can't also be an ingress port. Services that are being removed don't
+  /// count: they release their ports once drained.
+  private static void checkPublishedPorts(ClusterState state, String id, ServiceSpec spec)
+      throws Rejection {
+    for (var port : spec.getEndpointSpec().getPortsList()) {
+      if (port.getPublishedPort() == 0) {
+        continue;
+      }
+      for (var other : state.services().values()) {
+        if (!other.getId().equals(id) && !other.getPendingDelete()) {
+          checkAgainst(port, other, other.getSpec().getEndpointSpec().getPortsList());
+          checkAgainst(port, other, other.getEndpoint().getPortsList());
+        }
+      }
+    }
+  }
+
+  private static void checkAgainst(PortConfig port, Service other, List<PortConfig> ports)
+      throws Rejection {
+    for (var taken : ports) {
+      var bothOnHosts = ServicePorts.isHostMode(port) && ServicePorts.isHostMode(taken);
+      if (!bothOnHosts
+          && port.getPublishedPort() == taken.getPublishedPort()
+          && Ports.protocol(port) == Ports.protocol(taken)) {
+        throw invalid(
+            "port '%d' is already in use by service '%s' (%s) as %s port: publish another one",
+            port.getPublishedPort(),
+            other.getSpec().getName(),
+            other.getId(),
+            ServicePorts.isHostMode(taken) ? "a host-published" : "an ingress");
+      }
+    }
+  }
+}

@@ -1,0 +1,64 @@
+package dev.skein.manager.service.autoscale;
+
+import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.capacity.stats.ClusterStats;
+import dev.skein.manager.duty.ThreadDuty;
+import dev.skein.state.ClusterStore;
+import io.grpc.StatusException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Scales services while this manager leads: a virtual thread that asks [AutoscaleCore] every
+/// second, and at once when a client waits for a service without replicas. Its changes pass the
+/// same admission as those of users.
+public final class Autoscaler extends ThreadDuty {
+  /// Time between two decisions. Nodes report about half as often.
+  static final Duration PERIOD = Duration.ofSeconds(1);
+
+  private static final Logger LOG = LoggerFactory.getLogger(Autoscaler.class);
+
+  private final ClusterStore store;
+  private final Mutations mutations;
+  private final ClusterStats stats;
+  private final InstantSource clock;
+
+  /// @param clock must not jump
+  public Autoscaler(
+      ClusterStore store, Mutations mutations, ClusterStats stats, InstantSource clock) {
+    super("autoscaler");
+    this.store = store;
+    this.mutations = mutations;
+    this.stats = stats;
+    this.clock = clock;
+  }
+
+  @Override
+  protected void run() throws InterruptedException {
+    var core = new AutoscaleCore();
+    var thread = Thread.currentThread();
+    stats.onWanted(() -> LockSupport.unpark(thread));
+    while (pause(PERIOD)) {
+      scale(core);
+    }
+  }
+
+  private void scale(AutoscaleCore core) throws InterruptedException {
+    var decided = core.decide(store.state(), stats.fresh(), stats.takeWanted(), clock.instant());
+    for (var mutation : decided) {
+      try {
+        mutations.commit(mutation);
+        LOG.info("service {} {}", mutation.serviceId(), mutation.message());
+      } catch (StatusException refused) {
+        // Decided again on the newer state.
+        LOG.debug(
+            "service {} was not {}: {}",
+            mutation.serviceId(),
+            mutation.message(),
+            refused.getMessage());
+      }
+    }
+  }
+}

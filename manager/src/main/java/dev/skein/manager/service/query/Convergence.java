@@ -1,0 +1,178 @@
+package dev.skein.manager.service.query;
+
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.SchedulePlanner;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.service.reconcile.NodeSlots;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.ConvergenceRules;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ConvergenceRequest;
+import dev.skein.proto.v1.ConvergenceState;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.SlotProgress;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Says whether a service, a job or an update has converged, and why not. Depends only on the
+/// replicated state and the time. It counts the tasks, and [ConvergenceRules] judge them.
+public final class Convergence {
+  private final ClusterState state;
+  private final Service service;
+  private final ServiceRevisions revisions;
+  private final WaitReasons waitReasons;
+
+  private Convergence(ClusterState state, Service service) {
+    this.state = state;
+    this.service = service;
+    this.revisions = new ServiceRevisions(service);
+    this.waitReasons = new WaitReasons(state);
+  }
+
+  /// Judges a service. With an empty request, the answer is for a caller that has changed nothing.
+  public static ServiceConvergence of(
+      ClusterState state, Service service, ConvergenceRequest request, Instant now) {
+    return new Convergence(state, service).answer(request, now);
+  }
+
+  private ServiceConvergence answer(ConvergenceRequest request, Instant now) {
+    var explanation = ServiceExplanation.withoutRefusals(state, service, now);
+    if (ServiceStates.isHalted(service)) {
+      return ServiceConvergence.newBuilder()
+          .setState(ConvergenceState.CONVERGENCE_STATE_IDLE)
+          .setMessage(explanation.getSentences(0))
+          .build();
+    }
+    var isJob = JobRuns.isJob(service);
+    var tasks = isJob ? ofRun(ConvergenceRules.awaitedRun(service, request)) : upToDate();
+    var achieved = tasks.stream().filter(isJob ? JobRuns::isComplete : this::isWell).toList();
+    var shown = isJob ? tasks.stream().filter(TaskStates::isLive).toList() : tasks;
+    var slots = isJob ? shown.size() : Math.max(shown.size(), explanation.getWantedTasks());
+
+    var answer =
+        ServiceConvergence.newBuilder().setAchievedTasks(achieved.size()).setSlotCount(slots);
+    shown.stream().limit(ConvergenceRules.SLOTS_MAX).map(this::progress).forEach(answer::addSlots);
+    while (answer.getSlotsCount() < Math.min(slots, ConvergenceRules.SLOTS_MAX)) {
+      answer.addSlots(SlotProgress.getDefaultInstance());
+    }
+    if (tasks.size() < slots) {
+      // A task of an earlier spec may have ended for good, but the update is about to replace it.
+      explanation = explanation.toBuilder().setSettled(false).build();
+    }
+    var decided =
+        new ConvergenceRules(ObjectView.service(service), request, explanation, answer)
+            .decide(stableFor(achieved, request, now));
+    var lost =
+        decided.getState() == ConvergenceState.CONVERGENCE_STATE_PROGRESSING ? lostReplica() : null;
+    return lost == null
+        ? decided
+        : decided.toBuilder()
+            .setState(ConvergenceState.CONVERGENCE_STATE_FAILED)
+            .setWaitsForRemovedNode(true)
+            .setMessage("the node of a replica was removed: " + lost)
+            .build();
+  }
+
+  /// Describes a replica that waits for a removed node, and that no restore is about to free.
+  private @Nullable String lostReplica() {
+    if (SchedulePlanner.hasSurplus(service, state)) {
+      return null;
+    }
+    var needs = Requirements.of(service);
+    var homes = needs.homes(state, service.getId());
+    for (var task : state.tasksOfService(service.getId())) {
+      var home = homes.get(task.getSlot());
+      if (home != null
+          && TaskStates.isLive(task)
+          && task.getNodeId().isEmpty()
+          && state.node(home.node().getId()) == null
+          && ClaimHolders.heir(state, home.node()) == null
+          && VolumeJobs.of(state, home.node().getId(), List.of(home.volume(state, task.getSlot())))
+              == null) {
+        return home.afterRemoval(state, task.getSlot());
+      }
+    }
+    return null;
+  }
+
+  /// Each slot's task with the current spec, in order. Of two, the one that runs.
+  private Collection<Task> upToDate() {
+    var bySlot = new TreeMap<Slot, Task>();
+    for (var task : state.tasksOfService(service.getId())) {
+      if (TaskStates.wantsToRun(task) && isUpToDate(task) && !NodeSlots.isStranded(task, state)) {
+        bySlot.merge(Slot.of(task), task, (one, other) -> isWell(one) ? one : other);
+      }
+    }
+    return bySlot.values();
+  }
+
+  private Collection<Task> ofRun(long run) {
+    return state.tasksOfService(service.getId()).stream()
+        .filter(task -> JobRuns.iteration(task) == run && !NodeSlots.isStranded(task, state))
+        .sorted(Comparator.comparing(Slot::of))
+        .toList();
+  }
+
+  private boolean isUpToDate(Task task) {
+    return revisions.isUpToDate(task, state.node(task.getNodeId()));
+  }
+
+  private boolean isWell(Task task) {
+    return SlotStatusText.isWell(task, state);
+  }
+
+  /// The time since the last of these tasks began to run, and at most what the caller has observed.
+  private static Duration stableFor(
+      Collection<Task> running, ConvergenceRequest request, Instant now) {
+    var since =
+        request.hasObserved() ? now.minus(Times.duration(request.getObserved())) : Instant.EPOCH;
+    for (var task : running) {
+      var began = Times.instant(task.getRunningSince());
+      if (began.isAfter(since) && !Wait.isImpossible(began, now)) {
+        since = began;
+      }
+    }
+    return Duration.between(since, now);
+  }
+
+  private SlotProgress progress(Task task) {
+    var status = waitReasons.explained(task).getStatus();
+    var slot = SlotProgress.newBuilder().setState(status.getState());
+    if (SlotHistory.isLost(task, state)) {
+      slot.setProblem("its node is down");
+    } else if (!isWell(task)) {
+      slot.setProblem(
+          status.getErr().isEmpty() && !JobRuns.isJob(service)
+              ? lastFailure(task)
+              : status.getErr());
+    }
+    return slot.build();
+  }
+
+  /// A slot with repeated failures always has a fresh task: the last failure has the reason.
+  private String lastFailure(Task task) {
+    for (var earlier : SlotHistory.of(state, Slot.of(task)).tasks().reversed()) {
+      if (TaskStates.hasFailed(earlier) && isUpToDate(earlier)) {
+        return earlier.getStatus().getErr();
+      }
+    }
+    return "";
+  }
+}

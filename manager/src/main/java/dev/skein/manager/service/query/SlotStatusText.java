@@ -1,0 +1,182 @@
+package dev.skein.manager.service.query;
+
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.restart.RestartDecision;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.RestartPolicy;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Locale;
+
+/// Explains why the task that fills a slot does not run as specified.
+///
+/// @param now current time, for remaining delays
+record SlotStatusText(
+    ClusterState state, Service service, ServiceRevisions revisions, Instant now) {
+
+  /// Whether a task runs, on a node that is up, and has not failed its health check.
+  static boolean isWell(Task task, ClusterState state) {
+    return TaskStates.isRunning(task) && !SlotHistory.isLost(task, state) && !isUnhealthy(task);
+  }
+
+  private static boolean isUnhealthy(Task task) {
+    return task.getStatus().getHealth().getStatus() == HealthState.HEALTH_STATE_UNHEALTHY;
+  }
+
+  /// The slot's name as in listings: `web.3`; for a global service `web.NODE`, or `web` if no node
+  /// may run it.
+  String name(Task task) {
+    var place = task.getSlot() == 0 ? task.getNodeId() : Integer.toUnsignedString(task.getSlot());
+    return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
+  }
+
+  String of(Task task) {
+    return name(task) + " " + what(task) + ".";
+  }
+
+  private String what(Task task) {
+    var status = task.getStatus();
+    var isOver = status.getState().getNumber() >= TaskState.TASK_STATE_COMPLETE_VALUE;
+    if (!isOver && SlotHistory.isLost(task, state)) {
+      return "is on node %s, which is down".formatted(node(task));
+    }
+    if (isOver) {
+      return ended(task);
+    }
+    if (task.getDesiredState() == TaskState.TASK_STATE_READY) {
+      return waitsToStart(task);
+    }
+    return switch (status.getState()) {
+      case TASK_STATE_NEW -> waitsForAllocation(task);
+      case TASK_STATE_PENDING -> "waits for a node" + because(status);
+      case TASK_STATE_ASSIGNED -> "was given to node %s, which has not begun".formatted(node(task));
+      case TASK_STATE_ACCEPTED, TASK_STATE_PREPARING, TASK_STATE_READY ->
+          "is being prepared on node %s%s".formatted(node(task), because(status));
+      case TASK_STATE_STARTING -> starting(task);
+      default -> running(task);
+    };
+  }
+
+  private String waitsForAllocation(Task task) {
+    var what = ServicePorts.isAllocated(service) ? "an address" : "the service's published ports";
+    return "waits for " + what + because(task.getStatus());
+  }
+
+  private static String because(TaskStatus status) {
+    return status.getErr().isEmpty() ? "" : ": " + status.getErr();
+  }
+
+  private String starting(Task task) {
+    var status = task.getStatus();
+    if (!status.hasHealth()) {
+      return "is being started on node %s%s".formatted(node(task), because(status));
+    }
+    return status.getErr().isEmpty()
+        ? "is not healthy yet on node %s: no health check has passed so far".formatted(node(task))
+        : "is not healthy yet on node %s%s".formatted(node(task), because(status));
+  }
+
+  private String running(Task task) {
+    if (isUnhealthy(task)) {
+      return "is unhealthy on node %s and is being stopped%s"
+          .formatted(node(task), because(task.getStatus()));
+    }
+    return "runs an earlier specification on node %s and is still to be replaced"
+        .formatted(node(task));
+  }
+
+  private String waitsToStart(Task task) {
+    var at = task.hasStartAfter() ? Times.instant(task.getStartAfter()) : Instant.MIN;
+    if (now.isBefore(at)) {
+      return "starts " + whenDelayIsOver(task) + lastEnd(task);
+    }
+    if (task.getStatus().getState() == TaskState.TASK_STATE_NEW) {
+      return waitsForAllocation(task);
+    }
+    if (SlotHistory.wasNeverAssigned(task)) {
+      return "waits for a node" + because(task.getStatus());
+    }
+    return "waits for the task before it to stop" + lastEnd(task);
+  }
+
+  private String whenDelayIsOver(Task task) {
+    var at = task.hasStartAfter() ? Times.instant(task.getStartAfter()) : Instant.MIN;
+    if (!now.isBefore(at)) {
+      return "now";
+    }
+    var row = task.getRestartStreak();
+    return "at %s, in %d s, by its restart delay%s"
+        .formatted(
+            at.truncatedTo(ChronoUnit.SECONDS),
+            Math.max(1, Duration.between(now, at).toSeconds()),
+            row > 1 ? " after %d restarts in a row".formatted(row) : "");
+  }
+
+  /// The error of the slot's previous task; empty if there is none.
+  private String lastEnd(Task task) {
+    var last = "";
+    for (var other : SlotHistory.of(state, Slot.of(task)).tasks()) {
+      if (!other.getId().equals(task.getId()) && !other.getStatus().getErr().isEmpty()) {
+        last = "; the task before it ended: " + other.getStatus().getErr();
+      }
+    }
+    return last;
+  }
+
+  /// Whether a task has ended and its restart policy does not replace it. A task lost with its node
+  /// is always replaced.
+  boolean isGivenUp(Task task) {
+    return TaskStates.isTerminal(task.getStatus().getState())
+        && task.getStatus().getState() != TaskState.TASK_STATE_ORPHANED
+        && RestartDecision.of(task, policy(task)) instanceof RestartDecision.Stay;
+  }
+
+  private RestartPolicy policy(Task task) {
+    return Defaults.restartPolicy(
+        service.getSpec(), revisions.of(task).getTask().getRestartPolicy());
+  }
+
+  private String ended(Task task) {
+    return "ended on node %s as %s%s, and %s"
+        .formatted(
+            node(task),
+            word(task.getStatus().getState(), "TASK_STATE_"),
+            because(task.getStatus()),
+            isGivenUp(task)
+                ? "is not replaced: " + whyNot(task)
+                : "is replaced " + whenDelayIsOver(task));
+  }
+
+  private String whyNot(Task task) {
+    var condition = Defaults.restartCondition(policy(task));
+    return condition == RestartCondition.RESTART_CONDITION_NONE
+            || (condition == RestartCondition.RESTART_CONDITION_ON_FAILURE
+                && task.getStatus().getState() == TaskState.TASK_STATE_COMPLETE)
+        ? "its restart condition is " + word(condition, "RESTART_CONDITION_")
+        : "it was restarted %d times, as often as it may be".formatted(task.getRestarts());
+  }
+
+  /// An enum constant as users write it.
+  private static String word(Enum<?> constant, String prefix) {
+    return constant.name().substring(prefix.length()).toLowerCase(Locale.ROOT).replace('_', '-');
+  }
+
+  private String node(Task task) {
+    var node = state.node(task.getNodeId());
+    return node == null ? task.getNodeId() : NodeNames.of(node);
+  }
+}

@@ -1,0 +1,146 @@
+package dev.skein.manager.service.reconcile;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.cron.CronSchedule;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.Defaults;
+import dev.skein.model.Mode;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+
+/// Begins the runs of scheduled jobs when they are due, or skips them as the schedule's concurrency
+/// requires. The job's status records the last due time handled, so no due time has two runs under
+/// any leader. Of the due times missed without a leader or in a jump of its clock, only the last
+/// begins a run.
+public final class CronJobPlanner implements Planner {
+  /// Maximum concurrent runs of one job, if its schedule allows several.
+  public static final int RUNS_MAX = 10;
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var plan = Plan.builder();
+    for (var id : dirty.services()) {
+      var service = state.service(id);
+      if (service != null
+          && ServiceStates.getsTasks(service)
+          && JobRuns.isScheduled(service)
+          && !JobRuns.isSuspended(service.getSpec())) {
+        look(service, state, now, plan);
+      }
+    }
+    return plan.build();
+  }
+
+  private void look(Service job, ClusterState state, Instant now, Plan.Builder plan) {
+    var cron = CronSchedule.orNull(job.getSpec().getSchedule());
+    if (cron == null) {
+      return;
+    }
+    var seenTo = Times.instant(job.getJobStatus().getScheduledAt());
+    var due = cron.last(seenTo, now);
+    if (Wait.isImpossible(seenTo, now)) {
+      // Due times count from now on; otherwise the job would not run until that future time.
+      var again = job.toBuilder();
+      again.getJobStatusBuilder().setScheduledAt(Times.timestamp(now));
+      plan.update(again.build());
+      seenTo = now;
+    } else if (due != null) {
+      plan.update(mayBegin(job, state) ? begun(job, due, now) : skipped(job, due));
+      seenTo = due;
+    }
+    var next = cron.next(seenTo);
+    if (next != null) {
+      plan.wake(new DirtyKey.OfService(job.getId()), next);
+    }
+  }
+
+  private static Service begun(Service job, Instant due, Instant now) {
+    var begun = job.toBuilder();
+    JobRuns.beginNext(begun, now);
+    begun.getJobStatusBuilder().setScheduledAt(Times.timestamp(due));
+    return begun.build();
+  }
+
+  private static Service skipped(Service job, Instant due) {
+    var skipped = job.toBuilder();
+    skipped
+        .getJobStatusBuilder()
+        .setScheduledAt(Times.timestamp(due))
+        .setSkippedAt(Times.timestamp(due))
+        .setSkipped(job.getJobStatus().getSkipped() + 1);
+    return skipped.build();
+  }
+
+  private static boolean mayBegin(Service job, ClusterState state) {
+    return switch (Defaults.concurrency(job.getSpec().getSchedule())) {
+      case SCHEDULE_CONCURRENCY_REPLACE -> true;
+      case SCHEDULE_CONCURRENCY_ALLOW -> runs(job, state) < RUNS_MAX;
+      case SCHEDULE_CONCURRENCY_FORBID, SCHEDULE_CONCURRENCY_UNSPECIFIED, UNRECOGNIZED ->
+          !goesOn(job, state);
+    };
+  }
+
+  /// The number of iterations with unfinished tasks.
+  private static long runs(Service job, ClusterState state) {
+    var revisions = new ServiceRevisions(job);
+    return state.tasksOfService(job.getId()).stream()
+        .filter(task -> isActive(task, revisions, state))
+        .map(JobRuns::iteration)
+        .distinct()
+        .count();
+  }
+
+  /// Whether the last run is not over: tasks may still be running, even if asked to stop, or have
+  /// yet to run.
+  private static boolean goesOn(Service job, ClusterState state) {
+    var revisions = new ServiceRevisions(job);
+    for (var task : state.tasksOfService(job.getId())) {
+      if (SlotHistory.mayStillRun(task, state) || isActive(task, revisions, state)) {
+        return true;
+      }
+    }
+    return Mode.of(job.getSpec()) == Mode.REPLICATED_JOB && !isOver(job, state);
+  }
+
+  /// Whether the job's current run has nothing left to do: each task has completed, or ended and is
+  /// not replaced. A task that no node may run is not waited for.
+  public static boolean isOver(Service job, ClusterState state) {
+    if (job.getJobStatus().getWaiting()) {
+      return true;
+    }
+    var tasks = state.tasksOfService(job.getId());
+    if (Mode.of(job.getSpec()) == Mode.REPLICATED_JOB) {
+      return new JobSlots(job, tasks, JobRuns.iteration(job))
+          .isOver(Defaults.totalCompletions(job.getSpec()));
+    }
+    var revisions = new ServiceRevisions(job);
+    for (var task : tasks) {
+      if (JobRuns.isPresent(job, task)
+          && isActive(task, revisions, state)
+          && !(task.getNodeId().isEmpty() && !task.getStatus().getErr().isEmpty())) {
+        return false;
+      }
+    }
+    var slots = NodeSlots.of(job, state);
+    return slots.unfilled().isEmpty()
+        && (slots.any() || tasks.stream().anyMatch(task -> JobRuns.isPresent(job, task)));
+  }
+
+  /// Whether the task is unfinished. A global job does not wait for tasks on a node that is down.
+  private static boolean isActive(Task task, ServiceRevisions job, ClusterState state) {
+    return TaskStates.wantsToRun(task)
+        && JobSlots.isActive(task, job)
+        && !(task.getSlot() == 0 && SlotHistory.isLost(task, state));
+  }
+}

@@ -1,0 +1,98 @@
+package dev.skein.manager.service.reconcile;
+
+import dev.skein.manager.service.state.Slot;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Task;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.TreeMap;
+
+/// The slots of a replicated service: the filled ones, the next to fill, and the first to give up
+/// when there are too many.
+final class ReplicaSlots {
+  private final Iterable<Task> tasks;
+  private final BitSet taken = new BitSet();
+  private final int filledCount;
+  private int waitingCount;
+
+  /// @param tasks all tasks of the service, including history
+  ReplicaSlots(Iterable<Task> tasks) {
+    this.tasks = tasks;
+    for (var task : tasks) {
+      if (TaskStates.wantsToRun(task)) {
+        taken.set(task.getSlot());
+        waitingCount += task.getNodeId().isEmpty() ? 1 : 0;
+      }
+    }
+    this.filledCount = taken.cardinality();
+  }
+
+  int filledCount() {
+    return filledCount;
+  }
+
+  /// The number of tasks without a node.
+  int waitingCount() {
+    return waitingCount;
+  }
+
+  /// The free ones of the preferred numbers, and then the lowest free numbers.
+  List<Integer> free(long count, List<Integer> preferred) {
+    var free = new ArrayList<Integer>();
+    var used = (BitSet) taken.clone();
+    preferred.stream()
+        .filter(number -> !taken.get(number))
+        .limit(Math.max(0, count))
+        .forEach(free::add);
+    free.forEach(used::set);
+    for (var number = used.nextClearBit(1); free.size() < count; ) {
+      free.add(number);
+      number = used.nextClearBit(number + 1);
+    }
+    return free;
+  }
+
+  /// The slots to give up so that `count` remain, in order: first those without a node; then, from
+  /// the nodes with the most copies, those not running before those running, highest number first.
+  List<Slot> surplus(String serviceId, long count) {
+    if (filledCount <= count) {
+      return List.of();
+    }
+    var filled = new TreeMap<Integer, Filled>();
+    for (var task : tasks) {
+      if (TaskStates.wantsToRun(task)) {
+        filled.merge(task.getSlot(), Filled.by(task), Filled::with);
+      }
+    }
+    var byWorth = new ArrayList<>(filled.values());
+    byWorth.sort(
+        Comparator.comparing((Filled slot) -> !slot.running).thenComparingInt(Filled::number));
+    // The n-th copy on a node is worth as much as every other node's n-th.
+    var copies = new HashMap<String, Integer>();
+    var rank = new HashMap<Integer, Integer>();
+    for (var slot : byWorth) {
+      rank.put(
+          slot.number,
+          slot.nodeId.isEmpty() ? Integer.MAX_VALUE : copies.merge(slot.nodeId, 1, Integer::sum));
+    }
+    byWorth.sort(Comparator.comparing(slot -> rank.get(slot.number)));
+    return byWorth.reversed().stream()
+        .limit(filledCount - count)
+        .map(slot -> Slot.numbered(serviceId, slot.number))
+        .toList();
+  }
+
+  private record Filled(int number, String nodeId, boolean running) {
+    static Filled by(Task task) {
+      return new Filled(task.getSlot(), task.getNodeId(), TaskStates.isRunning(task));
+    }
+
+    /// During a replacement, the slot counts where its task runs.
+    Filled with(Filled other) {
+      return running || other.nodeId.isEmpty() ? this : other;
+    }
+  }
+}

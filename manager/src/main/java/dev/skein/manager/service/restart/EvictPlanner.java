@@ -1,0 +1,265 @@
+package dev.skein.manager.service.restart;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.vm.plan.VmDrainAction;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.Defaults;
+import dev.skein.model.Mode;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// Moves tasks off nodes where they may not stay: drained ones, and those that their constraints no
+/// longer allow. A service's [DisruptionBudget] limits how many of its tasks move at a time,
+/// start-first if its updates are; the others stay until those run elsewhere. After the drain's
+/// deadline, or when the node's machine shuts down, all remaining tasks go at once.
+///
+/// Tasks of jobs and of global services always go at once: jobs serve no clients, and global
+/// services have no other place.
+///
+/// If a drain moves volumes, replicas that have some keep running until a job moves them.
+/// The deadline ends their stay only when no move from the node is under way. Virtual machines stay
+/// for their [VmDrainAction].
+public final class EvictPlanner implements Planner {
+  private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
+
+  private final TaskFactory tasks;
+
+  // Slots left in place by their service's budget or order, by service. They are examined again
+  // when any task of the service changes. An index: it is derived from the state.
+  private final Map<String, Set<Slot>> held = new HashMap<>();
+
+  // Slots that wait for their volumes or migrations. They are examined again when a job or a
+  // node changes, which may have been a machine's last target. Also an index.
+  private final Set<Slot> awaiting = new TreeSet<>();
+
+  public EvictPlanner(TaskFactory tasks) {
+    this.tasks = tasks;
+  }
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    if (dirty.everything()) {
+      held.clear();
+    }
+    var round = new Round(state, now);
+    var lineages = dirty.lineages(state);
+    for (var slot : toLookAt(state, dirty)) {
+      release(slot);
+      round.look(slot, lineages.of(slot));
+    }
+    return round.plan.build();
+  }
+
+  private Set<Slot> toLookAt(ClusterState state, Dirty dirty) {
+    if (held.isEmpty() && awaiting.isEmpty() && dirty.services().isEmpty()) {
+      return dirty.slots();
+    }
+    var slots = new LinkedHashSet<>(dirty.slots());
+    if (dirty.volumeJobs() || !dirty.nodes().isEmpty()) {
+      slots.addAll(awaiting);
+    }
+    var services = new TreeSet<>(dirty.services());
+    slots.forEach(slot -> services.add(slot.serviceId()));
+    for (var id : services) {
+      slots.addAll(new TreeSet<>(held.getOrDefault(id, Set.of())));
+    }
+    // The current revision decides which planner moves tasks of earlier ones, and changed
+    // constraints apply to a global service's tasks in place.
+    for (var id : dirty.services()) {
+      var service = state.service(id);
+      if (service == null
+          || (service.getRevisionsCount() == 0 && !Mode.of(service.getSpec()).isPerNode())) {
+        continue;
+      }
+      for (var task : state.tasksOfService(id)) {
+        if (task.getSlot() == 0 || !Revisions.isCurrent(service, task)) {
+          slots.add(Slot.of(task));
+        }
+      }
+    }
+    return slots;
+  }
+
+  private void hold(Slot slot) {
+    held.computeIfAbsent(slot.serviceId(), id -> new TreeSet<>()).add(slot);
+  }
+
+  private void release(Slot slot) {
+    awaiting.remove(slot);
+    var ofService = held.get(slot.serviceId());
+    if (ofService != null && ofService.remove(slot) && ofService.isEmpty()) {
+      held.remove(slot.serviceId());
+    }
+  }
+
+  private final class Round {
+    private final ClusterState state;
+    private final Instant now;
+    private final Plan.Builder plan = Plan.builder();
+    private final Map<String, ServiceRevisions> services = new HashMap<>();
+    private final Map<String, DisruptionBudget> budgets = new HashMap<>();
+
+    Round(ClusterState state, Instant now) {
+      this.state = state;
+      this.now = now;
+    }
+
+    void look(Slot slot, SlotHistory lineage) {
+      var filling = lineage.filling();
+      for (var task : filling) {
+        var node = state.node(task.getNodeId());
+        if (node == null
+            || NodeStates.isDown(node)
+            || TaskStates.isTerminal(task.getStatus().getState())) {
+          continue;
+        }
+        var service = revisions(slot.serviceId());
+        if (service == null || !service.evicts(task, node)) {
+          continue;
+        }
+        var deadline = deadline(node, service);
+        if (awaitsItsVolumes(task, node, service) || migrates(task, node)) {
+          awaiting.add(slot);
+          plan.wake(
+              new DirtyKey.OfSlot(slot), now.isBefore(deadline) ? deadline : now.plus(LOOK_AGAIN));
+        } else if (task.getId().equals(filling.getLast().getId())) {
+          evict(task, node, slot, lineage, service);
+        } else if (isNoLongerStartFirst(task, filling.getLast(), service)
+            && budget(service).takeDown(slot)) {
+          plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+        } else {
+          evictPredecessor(task, slot, deadline);
+        }
+      }
+    }
+
+    private boolean awaitsItsVolumes(Task task, Node node, ServiceRevisions service) {
+      return VolumeJobs.keepsReplicas(state, node, now)
+          && task.getSlot() > 0
+          && VolumeLocator.binds(state, service.service());
+    }
+
+    private boolean migrates(Task task, Node node) {
+      return Requirements.isDrained(node)
+          ? new VmDrainAction(state, node, task, now).stays()
+          : Migrations.isMigrating(state, task);
+    }
+
+    private @Nullable ServiceRevisions revisions(String serviceId) {
+      var service = state.service(serviceId);
+      return service == null || !ServiceStates.getsTasks(service)
+          ? null
+          : services.computeIfAbsent(serviceId, id -> new ServiceRevisions(service));
+    }
+
+    private DisruptionBudget budget(ServiceRevisions service) {
+      return budgets.computeIfAbsent(
+          service.service().getId(), id -> DisruptionBudget.of(state, service.service()));
+    }
+
+    /// When the service is no longer spared. For constraints, the time counts from the last change
+    /// of the node or the service.
+    private Instant deadline(Node node, ServiceRevisions service) {
+      if (node.getStatus().getShuttingDown()) {
+        return now;
+      }
+      if (Requirements.isDrained(node)) {
+        var begun = node.hasDrainStartedAt() ? node.getDrainStartedAt() : node.getUpdatedAt();
+        return Times.instant(begun).plus(Defaults.drainDeadline(node.getSpec()));
+      }
+      var nodeChanged = Times.instant(node.getUpdatedAt());
+      var serviceChanged = Times.instant(service.service().getUpdatedAt());
+      return (nodeChanged.isAfter(serviceChanged) ? nodeChanged : serviceChanged)
+          .plus(Defaults.DRAIN_DEADLINE);
+    }
+
+    /// Whether a move off the node waits for room, and the order has become stop-first meanwhile.
+    /// Updates have their own planner, and rearrangements are always start-first.
+    private boolean isNoLongerStartFirst(Task task, Task successor, ServiceRevisions service) {
+      return !isStartFirst(service)
+          && successor.getNodeId().isEmpty()
+          && successor.getSpecVersion() == task.getSpecVersion()
+          && successor.getMovedFrom().isEmpty();
+    }
+
+    /// A task that already has a successor goes when that runs, or at the deadline. A global
+    /// service's goes at once, because its successor has to leave the same node.
+    private void evictPredecessor(Task task, Slot slot, Instant deadline) {
+      if (now.isBefore(deadline) && !slot.isOfGlobalService()) {
+        hold(slot);
+        plan.wake(new DirtyKey.OfSlot(slot), deadline);
+      } else {
+        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      }
+    }
+
+    private void evict(
+        Task task, Node node, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+      if (slot.isOfGlobalService()) {
+        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+        return;
+      }
+      var deadline = deadline(node, service);
+      var spared = now.isBefore(deadline) && !JobRuns.isJob(service.service());
+      var available = DisruptionBudget.isAvailable(task, state);
+      var startFirst = spared && available && isStartFirst(service);
+      if (spared && available && !budget(service).move(slot, startFirst)) {
+        hold(slot);
+        plan.wake(new DirtyKey.OfSlot(slot), deadline);
+        return;
+      }
+      if (startFirst) {
+        plan.create(
+            tasks
+                .successor(service.service(), task, slot, TaskState.TASK_STATE_RUNNING, now)
+                .build());
+        plan.wake(new DirtyKey.OfSlot(slot), deadline);
+        return;
+      }
+      plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      // Replicas that may overlap don't wait for one that a shutdown stops.
+      var overlaps =
+          node.getStatus().getShuttingDown()
+              && isStartFirst(service)
+              && !JobRuns.isJob(service.service());
+      var desired =
+          !overlaps && lineage.hasOneThatMayRun(state)
+              ? TaskState.TASK_STATE_READY
+              : TaskState.TASK_STATE_RUNNING;
+      plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
+    }
+
+    private boolean isStartFirst(ServiceRevisions service) {
+      return Defaults.updateOrder(service.service().getSpec().getUpdateConfig())
+          == UpdateOrder.UPDATE_ORDER_START_FIRST;
+    }
+  }
+}

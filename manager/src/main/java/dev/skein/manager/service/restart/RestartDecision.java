@@ -1,0 +1,84 @@
+package dev.skein.manager.service.restart;
+
+import dev.skein.model.Backoff;
+import dev.skein.model.Defaults;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.RestartPolicy;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import java.time.Duration;
+
+/// A restart policy's decision about a task that ended by itself. It depends only on the task and
+/// the policy, so every leader decides the same at any time.
+public sealed interface RestartDecision {
+  /// The task is not replaced; the slot keeps it.
+  record Stay() implements RestartDecision {}
+
+  /// The task is replaced.
+  ///
+  /// @param delay how long the replacement waits before it starts
+  /// @param restarts the replacement's restarts since the last one that succeeded by the policy's
+  ///     window
+  /// @param streak the replacement's restarts in a row without a stable run
+  record Replace(Duration delay, int restarts, int streak) implements RestartDecision {}
+
+  /// The first back-off when the restart delay itself is 0.
+  Duration BACKOFF_FIRST = Duration.ofSeconds(1);
+
+  static RestartDecision of(Task ended, RestartPolicy policy) {
+    if (ended.getStatus().getState() == TaskState.TASK_STATE_SHUTDOWN) {
+      // Its node stopped it without the managers, as when the machine shuts down: no attempt of the
+      // task's own has ended.
+      return new Replace(Duration.ZERO, ended.getRestarts(), ended.getRestartStreak());
+    }
+    return switch (Defaults.restartCondition(policy)) {
+      case RESTART_CONDITION_NONE -> new Stay();
+      case RESTART_CONDITION_ON_FAILURE ->
+          ended.getStatus().getState() == TaskState.TASK_STATE_COMPLETE
+              ? new Stay()
+              : attempt(ended, policy);
+      case RESTART_CONDITION_ANY, RESTART_CONDITION_UNSPECIFIED, UNRECOGNIZED ->
+          attempt(ended, policy);
+    };
+  }
+
+  /// Whether the policy counts the task's end as a failure.
+  static boolean isFailure(Task ended, RestartPolicy policy) {
+    return ended.getStatus().getState() != TaskState.TASK_STATE_COMPLETE
+        || Defaults.restartCondition(policy) == RestartCondition.RESTART_CONDITION_ANY;
+  }
+
+  /// A task that ran for the policy's window resets the count of attempts. One that ran for the
+  /// longest delay resets the back-off.
+  private static RestartDecision attempt(Task ended, RestartPolicy policy) {
+    var succeeded =
+        Times.duration(policy.getWindow()).isPositive() && ranFor(ended, policy.getWindow());
+    var restarts = succeeded ? 0 : ended.getRestarts();
+    if (policy.getMaxAttempts() > 0 && restarts >= policy.getMaxAttempts()) {
+      return new Stay();
+    }
+    var streak = ranFor(ended, policy.getMaxDelay()) ? 0 : ended.getRestartStreak();
+    return new Replace(delay(policy, streak), restarts + 1, streak + 1);
+  }
+
+  /// Compares the managers' commit times, because the worker's clock may differ.
+  private static boolean ranFor(Task ended, com.google.protobuf.Duration time) {
+    return ended.hasRunningSince()
+        && !Times.instant(ended.getRunningSince())
+            .plus(Times.duration(time))
+            .isAfter(Times.instant(ended.getUpdatedAt()));
+  }
+
+  /// The delay after `streak` restarts in a row: doubled each time, up to the policy's longest.
+  static Duration delay(RestartPolicy policy, int streak) {
+    var delay = Defaults.restartDelay(policy);
+    if (!policy.hasMaxDelay() || streak == 0) {
+      return delay;
+    }
+    var longest = Times.duration(policy.getMaxDelay());
+    return delay.isZero()
+        ? new Backoff(BACKOFF_FIRST, longest).delay(streak - 1)
+        : new Backoff(delay, longest).delay(streak);
+  }
+}

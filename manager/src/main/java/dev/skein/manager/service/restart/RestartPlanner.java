@@ -1,0 +1,236 @@
+package dev.skein.manager.service.restart;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistories;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.RestartPolicy;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// Keeps each filled slot running. It replaces ended tasks by their restart policy and lost ones at
+/// once, starts a replacement when its time has come, and ends the older of two tasks once the
+/// newer one runs.
+public record RestartPlanner(TaskFactory tasks) implements Planner {
+  /// How long a replacement waits, beyond the stop grace period, for its predecessor to stop. A
+  /// worker that can't kill a task must not keep the slot empty forever. SwarmKit's value.
+  public static final Duration PREDECESSOR_WAIT_MAX = Duration.ofMinutes(1);
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var round = new Round(state, dirty.lineages(state), now);
+    for (var slot : toLookAt(state, dirty)) {
+      round.lookAtPlace(slot);
+    }
+    return round.plan.build();
+  }
+
+  /// The changed slots, and those with an ended or delayed task of a changed service: its restart
+  /// policy may be new.
+  private static Set<Slot> toLookAt(ClusterState state, Dirty dirty) {
+    if (dirty.services().isEmpty() || dirty.everything()) {
+      return dirty.slots();
+    }
+    var slots = new LinkedHashSet<>(dirty.slots());
+    for (var id : dirty.services()) {
+      for (var task : state.tasksOfService(id)) {
+        var ended =
+            TaskStates.wantsToRun(task) && TaskStates.isTerminal(task.getStatus().getState());
+        if (ended || task.getDesiredState() == TaskState.TASK_STATE_READY) {
+          slots.add(Slot.of(task));
+        }
+      }
+    }
+    return slots;
+  }
+
+  private final class Round {
+    private final ClusterState state;
+    private final SlotHistories lineages;
+    private final Instant now;
+    private final Plan.Builder plan = Plan.builder();
+    private final Map<String, ServiceRevisions> services = new HashMap<>();
+    private final Set<Slot> jobPlaces = new HashSet<>();
+
+    Round(ClusterState state, SlotHistories lineages, Instant now) {
+      this.state = state;
+      this.lineages = lineages;
+      this.now = now;
+    }
+
+    /// Examines all iterations of a job in the slot's place: a task that stopped in one may let the
+    /// next one's start.
+    void lookAtPlace(Slot slot) {
+      var service = revisions(slot.serviceId());
+      if (service == null) {
+        return;
+      }
+      if (!JobRuns.isJob(service.service())) {
+        look(slot, service);
+      } else if (jobPlaces.add(slot.place())) {
+        var slots = new TreeSet<Slot>();
+        for (var task : slot.tasks(state)) {
+          slots.add(Slot.of(task));
+        }
+        slots.forEach(each -> look(each, service));
+      }
+    }
+
+    private void look(Slot slot, ServiceRevisions service) {
+      var lineage = lineages.of(slot);
+      var filling = lineage.filling();
+      for (var task : filling) {
+        if (task.getId().equals(filling.getLast().getId())) {
+          lookAtLast(task, slot, lineage, service);
+        } else {
+          lookAtPredecessor(task, filling.getLast(), service);
+        }
+      }
+    }
+
+    private @Nullable ServiceRevisions revisions(String serviceId) {
+      var known = services.get(serviceId);
+      if (known == null) {
+        var service = state.service(serviceId);
+        if (service == null || !ServiceStates.getsTasks(service)) {
+          return null;
+        }
+        known = new ServiceRevisions(service);
+        services.put(serviceId, known);
+      }
+      return known;
+    }
+
+    /// Ends a task that is being replaced start-first, once its successor runs or the task has
+    /// ended or is lost. If the service went back to what this task runs, the update planner stops
+    /// the successor instead.
+    private void lookAtPredecessor(Task task, Task successor, ServiceRevisions service) {
+      if (service.staysFor(task, successor, state)) {
+        return;
+      }
+      var replaced = TaskStates.isRunning(successor);
+      var ended = TaskStates.isTerminal(task.getStatus().getState());
+      if (replaced || ended || SlotHistory.isLost(task, state)) {
+        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      }
+    }
+
+    private void lookAtLast(Task task, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+      var status = task.getStatus().getState();
+      // An ended task is over even if its node is lost: a job's completed task must not run again.
+      if (TaskStates.isTerminal(status) && status != TaskState.TASK_STATE_ORPHANED) {
+        replaceEnded(task, slot, lineage, service);
+      } else if (status == TaskState.TASK_STATE_ORPHANED || SlotHistory.isLost(task, state)) {
+        replaceLost(task, slot, lineage, service);
+      } else if (task.getDesiredState() == TaskState.TASK_STATE_READY) {
+        start(task, slot, lineage, service);
+      }
+    }
+
+    /// Replaces tasks of a lost node without delay. A global service keeps its task for the node's
+    /// return, until the node is removed or the task is orphaned.
+    private void replaceLost(Task task, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+      if (slot.isOfGlobalService()) {
+        if (state.node(task.getNodeId()) == null
+            || task.getStatus().getState() == TaskState.TASK_STATE_ORPHANED) {
+          plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+        }
+        return;
+      }
+      plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      var desired =
+          lineage.hasOneStoppingBeside(task, state)
+              ? TaskState.TASK_STATE_READY
+              : TaskState.TASK_STATE_RUNNING;
+      plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
+    }
+
+    private void replaceEnded(Task task, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+      switch (RestartDecision.of(task, policy(task, service))) {
+        case RestartDecision.Stay() -> {}
+        case RestartDecision.Replace(var delay, var restarts, var streak) -> {
+          // A task that failed while it waited still serves its delay, or it would be replaced as
+          // fast as its node refuses it.
+          if (waits(task, slot, service)) {
+            return;
+          }
+          plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+          var mayStart = delay.isZero() && !lineage.hasOneStoppingBeside(task, state);
+          var desired = mayStart ? TaskState.TASK_STATE_RUNNING : TaskState.TASK_STATE_READY;
+          var replacement =
+              tasks
+                  .successor(service.service(), task, slot, desired, now)
+                  .setRestarts(restarts)
+                  .setRestartStreak(streak);
+          if (!delay.isZero()) {
+            replacement.setStartAfter(Times.timestamp(now.plus(delay)));
+          }
+          plan.create(replacement.build());
+        }
+      }
+    }
+
+    /// Starts a waiting task when its delay is over and its predecessors have stopped.
+    private void start(Task task, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+      if (waits(task, slot, service)) {
+        return;
+      }
+      if (lineage.hasOneStoppingBeside(task, state)) {
+        var patience =
+            Defaults.stopGracePeriod(service.of(task).getTask()).plus(PREDECESSOR_WAIT_MAX);
+        var waitUntil = new Wait(Times.instant(task.getCreatedAt()), patience).end(now);
+        if (now.isBefore(waitUntil)) {
+          plan.wake(new DirtyKey.OfSlot(slot), waitUntil);
+          return;
+        }
+      }
+      plan.desire(task, TaskState.TASK_STATE_RUNNING);
+    }
+
+    private static RestartPolicy policy(Task task, ServiceRevisions service) {
+      return Defaults.restartPolicy(
+          service.service().getSpec(), service.of(task).getTask().getRestartPolicy());
+    }
+
+    /// Whether the task's restart delay still lasts. A policy with a shorter delay shortens it.
+    private boolean waits(Task task, Slot slot, ServiceRevisions service) {
+      if (!task.hasStartAfter()) {
+        return false;
+      }
+      var createdAt = Times.instant(task.getCreatedAt());
+      var delay = Duration.between(createdAt, Times.instant(task.getStartAfter()));
+      var startAt = new Wait(createdAt, delay).end(now);
+      if (!now.isBefore(startAt)) {
+        return false;
+      }
+      var asked = RestartDecision.delay(policy(task, service), task.getRestartStreak() - 1);
+      if (asked.compareTo(delay) < 0) {
+        plan.update(task.toBuilder().setStartAfter(Times.timestamp(createdAt.plus(asked))).build());
+      } else {
+        plan.wake(new DirtyKey.OfSlot(slot), startAt);
+      }
+      return true;
+    }
+  }
+}

@@ -1,0 +1,118 @@
+package dev.skein.manager.service.restart;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.schedule.NamespaceAffinity;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.Defaults;
+import dev.skein.model.SharedNamespaces;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// Keeps the tasks that share namespaces together. It replaces a joiner whose owner has gone, and
+/// an owner whose node no longer suits a joiner. Neither counts as a restart.
+public final class SharedNamespacePlanner implements Planner {
+  private final TaskFactory tasks;
+
+  // The ids of the joiners' tasks that are to run. An index: it is derived from the state.
+  private final Set<String> joiners = new TreeSet<>();
+
+  public SharedNamespacePlanner(TaskFactory tasks) {
+    this.tasks = tasks;
+  }
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    dirty.tasks().stream().filter(id -> !ownerNames(state, id).isEmpty()).forEach(joiners::add);
+    joiners.removeIf(id -> ownerNames(state, id).isEmpty());
+    var leaving = new TreeSet<String>();
+    for (var id : joiners) {
+      var task = Objects.requireNonNull(state.task(id));
+      if (hasLostAnOwner(state, task)) {
+        leaving.add(id);
+      } else if (task.getStatus().getState() == TaskState.TASK_STATE_PENDING) {
+        ownerNames(state, id).forEach(name -> misplaced(state, task, name, leaving));
+      }
+    }
+    var plan = Plan.builder();
+    for (var id : leaving) {
+      var task = Objects.requireNonNull(state.task(id));
+      var service = Objects.requireNonNull(state.service(task.getServiceId()));
+      var slot = Slot.of(task);
+      plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      if (SlotHistory.of(state, slot).filling().size() == 1) {
+        plan.create(tasks.successor(service, task, slot, TaskState.TASK_STATE_READY, now).build());
+      }
+    }
+    return plan.build();
+  }
+
+  /// None for a task that is not to run.
+  private static List<String> ownerNames(ClusterState state, String taskId) {
+    var task = state.task(taskId);
+    var service = task == null ? null : state.service(task.getServiceId());
+    if (task == null
+        || service == null
+        || !ServiceStates.getsTasks(service)
+        || !TaskStates.isLive(task)) {
+      return List.of();
+    }
+    var container = Revisions.template(service, task.getSpecVersion()).getContainerSpec();
+    return container.hasNamespaceOwners()
+        ? SharedNamespaces.owners(container.getNamespaceOwners())
+        : List.of();
+  }
+
+  /// A joiner of the network serves its owner's last connections, and its node stops it just before
+  /// the owner. Any other has connections of its own to drain.
+  private static boolean hasLostAnOwner(ClusterState state, Task task) {
+    for (var id : SharedNamespaces.owners(task.getNamespaceOwners())) {
+      var owner = state.task(id);
+      if (owner == null
+          || TaskStates.isTerminal(owner.getStatus().getState())
+          || (!TaskStates.wantsToRun(owner) && task.getNamespaceOwners().getNetwork().isEmpty())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /// Adds the owner's task if the joiner's constraints or volumes need another node that suits
+  /// both. Only a task that is older than the waiting joiner moves, so that it moves only once.
+  private static void misplaced(ClusterState state, Task joiner, String name, Set<String> leaving) {
+    var service = Objects.requireNonNull(state.service(joiner.getServiceId()));
+    var owner = Stacks.sibling(state, service.getSpec(), name);
+    if (owner == null
+        || !Defaults.isReplicated(owner.getSpec())
+        || VolumeLocator.binds(state, owner)) {
+      return;
+    }
+    var suitable = NamespaceAffinity.suitable(state, service, joiner.getSlot());
+    var own = Requirements.of(owner);
+    for (var task : state.tasksOfSlot(owner.getId(), joiner.getSlot())) {
+      if (TaskStates.isLive(task)
+          && !SlotHistory.wasNeverAssigned(task)
+          && Times.compare(task.getCreatedAt(), joiner.getCreatedAt()) < 0
+          && suitable.stream().noneMatch(node -> node.getId().equals(task.getNodeId()))
+          && suitable.stream().anyMatch(node -> own.refusalOf(node) == null)) {
+        leaving.add(task.getId());
+      }
+    }
+  }
+}

@@ -1,0 +1,39 @@
+package dev.skein.manager.service.state;
+
+import dev.skein.model.Networks;
+import dev.skein.model.Ports;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.Service;
+import dev.skein.state.Revisions;
+import java.util.List;
+
+/// Published ports of services, with defaults for unset fields.
+public final class ServicePorts {
+  private ServicePorts() {}
+
+  /// Whether the service has every port that its spec asks for.
+  public static boolean isAllocated(Service service) {
+    var wanted = service.getSpec().getEndpointSpec();
+    var endpoint = service.getEndpoint();
+    return wanted.getPortsCount() == 0
+        ? endpoint.getPortsCount() == 0
+        : endpoint.getSpec().equals(wanted) && endpoint.getPortsCount() == wanted.getPortsCount();
+  }
+
+  /// The ids of the overlay networks in which a task of this revision needs addresses.
+  public static List<String> overlays(Service service, long specVersion) {
+    return Networks.overlays(Revisions.template(service, specVersion));
+  }
+
+  /// The port with its protocol and its mode written out.
+  public static PortConfig.Builder explicit(PortConfig port) {
+    var mode = isHostMode(port) ? PublishMode.PUBLISH_MODE_HOST : PublishMode.PUBLISH_MODE_INGRESS;
+    return port.toBuilder().setProtocol(Ports.protocol(port)).setPublishMode(mode);
+  }
+
+  /// Whether the port is published on the task's own node only.
+  public static boolean isHostMode(PortConfig port) {
+    return port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST;
+  }
+}

@@ -1,0 +1,45 @@
+package dev.skein.manager.service.state;
+
+import dev.skein.model.Defaults;
+import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+
+/// Says which services get no new tasks, and names their replicas. Pure.
+public final class ServiceStates {
+  private ServiceStates() {}
+
+  /// Whether the service is to run nothing for now: a user has stopped it, or it is [#isSkipped].
+  public static boolean isHalted(Service service) {
+    return service.getStopped() || isSkipped(service);
+  }
+
+  /// Whether a rollback has restored a spec whose tasks have completed before.
+  public static boolean isSkipped(Service service) {
+    return service.getCompletedVersion() > 0
+        && service.getCompletedVersion() == service.getSpecVersion();
+  }
+
+  /// Whether planners may create tasks for the service. A one-off run has its only task from the
+  /// start.
+  public static boolean getsTasks(Service service) {
+    return !service.getPendingDelete() && !isHalted(service) && !service.hasOneOff();
+  }
+
+  /// Whether the task has exited with 0, and its service's restart policy leaves it at that.
+  public static boolean hasCompleted(Service service, Task task) {
+    var policy = service.getSpec().getTaskTemplate().getRestartPolicy();
+    return JobRuns.isComplete(task)
+        && Defaults.restartCondition(policy) != RestartCondition.RESTART_CONDITION_ANY;
+  }
+
+  /// Returns the name of a task's replica, such as `erp.1`, or the id if the task is forgotten.
+  public static String replicaName(ClusterState state, String taskId) {
+    var task = state.task(taskId);
+    var service = task == null ? null : state.service(task.getServiceId());
+    return task == null || service == null
+        ? taskId
+        : service.getSpec().getName() + (task.getSlot() == 0 ? "" : "." + task.getSlot());
+  }
+}

@@ -1,0 +1,51 @@
+package dev.skein.manager.service.state;
+
+import dev.skein.model.Defaults;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UpdateState;
+
+/// Where a service's update or rollback stands, and what a rollback restores.
+public final class UpdateStates {
+  private UpdateStates() {}
+
+  /// Whether an update or a rollback replaces tasks now.
+  public static boolean isReplacing(Service service) {
+    var state = service.getUpdateStatus().getState();
+    return state == UpdateState.UPDATE_STATE_UPDATING
+        || state == UpdateState.UPDATE_STATE_ROLLBACK_STARTED;
+  }
+
+  /// Whether an update or a rollback goes on. It may wait after its canaries; a paused one does not
+  /// go on.
+  public static boolean isRolling(Service service) {
+    return isReplacing(service)
+        || service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_CANARY;
+  }
+
+  /// The spec that a rollback restores, whether a user or a failure asks for it. If it and the
+  /// present spec are autoscaled, it gets the present number of replicas.
+  public static ServiceSpec previousSpec(Service service) {
+    var previous = service.getPreviousSpec();
+    if (!previous.hasAutoscale() || !service.getSpec().hasAutoscale()) {
+      return previous;
+    }
+    var spec = previous.toBuilder();
+    spec.getModeBuilder().getReplicatedBuilder().setReplicas(Defaults.replicas(service.getSpec()));
+    return spec.build();
+  }
+
+  /// Whether an update or a rollback is paused.
+  public static boolean isPaused(Service service) {
+    var state = service.getUpdateStatus().getState();
+    return state == UpdateState.UPDATE_STATE_PAUSED
+        || state == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
+  }
+
+  /// Whether a rollback goes on or is paused.
+  public static boolean isRollingBack(Service service) {
+    var state = service.getUpdateStatus().getState();
+    return state == UpdateState.UPDATE_STATE_ROLLBACK_STARTED
+        || state == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
+  }
+}

@@ -1,0 +1,270 @@
+package dev.skein.manager.service.update;
+
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.service.restart.RestartDecision;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// An update's progress, derived from the tasks alone: slots still to replace, replacements under
+/// way, and failures. Lives for one planning call.
+final class RolloutProgress {
+  private final ClusterState state;
+  private final ServiceRevisions service;
+  private final Instant now;
+  private final List<SlotHistory> outOfDate = new ArrayList<>();
+  private final List<Task> needless = new ArrayList<>();
+  private final List<Task> replacements = new ArrayList<>();
+  private final List<Task> ended = new ArrayList<>();
+  // Slots in which this revision ran until a drain or a shutdown of the machine stopped it.
+  private final Set<Slot> interrupted = new HashSet<>();
+  private final boolean stopFirst;
+  private int slotCount;
+  private Instant changedAt = Instant.EPOCH;
+  // The earliest time at which the answers below change by themselves.
+  private @Nullable Instant changesAt;
+
+  /// @param stopFirst whether old tasks must stop before their replacements start
+  RolloutProgress(ClusterState state, ServiceRevisions service, boolean stopFirst, Instant now) {
+    this.stopFirst = stopFirst;
+    this.state = state;
+    this.service = service;
+    this.now = now;
+    var slots = new TreeMap<Slot, List<Task>>();
+    for (var task : state.tasksOfService(service.service().getId())) {
+      slots.computeIfAbsent(Slot.of(task), slot -> new ArrayList<>(2)).add(task);
+    }
+    slots.values().forEach(tasks -> add(SlotHistory.of(tasks)));
+    outOfDate.sort(
+        Comparator.comparing(
+            (SlotHistory lineage) -> TaskStates.isRunning(lineage.filling().getLast())));
+  }
+
+  private void add(SlotHistory lineage) {
+    for (var task : lineage.tasks()) {
+      var step = lastStep(task);
+      // Restarts of failing tasks, old or new, are no progress.
+      if (step.isAfter(changedAt) && task.getRestarts() == 0) {
+        changedAt = step;
+      }
+      if (isOfThisRevision(task) && TaskStates.isTerminal(task.getStatus().getState())) {
+        ended.add(task);
+        if (task.hasRunningSince()
+            && task.getStatus().getState() == TaskState.TASK_STATE_SHUTDOWN) {
+          interrupted.add(Slot.of(task));
+        }
+      }
+    }
+    var filling = lineage.filling();
+    if (filling.isEmpty()) {
+      return;
+    }
+    slotCount++;
+    var last = filling.getLast();
+    var stays = oneThatStays(filling);
+    if (stays != null) {
+      filling.stream().filter(task -> !task.equals(stays)).forEach(needless::add);
+    } else if (isOfThisRevision(last)) {
+      if (stopFirst && waitsBesideAnOldTask(filling)) {
+        // The order has changed since this replacement began, so it begins again.
+        outOfDate.add(lineage);
+      } else {
+        replacements.add(last);
+      }
+    } else if (!service.isUpToDate(last, state.node(last.getNodeId()))
+        // A global service's task on a lost node is updated when the node returns.
+        && !SlotHistory.isLost(last, state)) {
+      outOfDate.add(lineage);
+    }
+  }
+
+  private boolean waitsBesideAnOldTask(List<Task> filling) {
+    return TaskStates.isBefore(
+            filling.getLast().getStatus().getState(), TaskState.TASK_STATE_RUNNING)
+        && filling.stream()
+            .anyMatch(
+                task ->
+                    TaskStates.isRunning(task)
+                        && !service.isUpToDate(task, state.node(task.getNodeId())));
+  }
+
+  /// The task that was to be replaced, but runs what the service has gone back to.
+  private @Nullable Task oneThatStays(List<Task> filling) {
+    for (var task : filling.reversed()) {
+      if (service.staysFor(task, filling.getLast(), state)) {
+        return task;
+      }
+    }
+    return null;
+  }
+
+  private boolean isOfThisRevision(Task task) {
+    return task.getSpecVersion() == service.service().getSpecVersion();
+  }
+
+  /// Tasks to stop, because another one in their slot runs what the service asks for.
+  List<Task> needless() {
+    return needless;
+  }
+
+  /// Slots to replace, those that do not run first.
+  List<SlotHistory> outOfDate() {
+    return outOfDate;
+  }
+
+  @Nullable Instant changesAt() {
+    return changesAt;
+  }
+
+  /// Replacements that occupy one of the update's places: not running yet, or not yet for the
+  /// update's delay.
+  int underWay(Rollout rollout) {
+    var count = 0;
+    for (var task : replacements) {
+      if (!isThrough(task, rollout, rollout.delay())) {
+        count++;
+      }
+    }
+    return count;
+  }
+
+  /// The number of slots already replaced.
+  int replaced() {
+    return replacements.size();
+  }
+
+  int slotCount() {
+    return slotCount;
+  }
+
+  /// When a task was created, began to run or ended. Probe results are no step.
+  private static Instant lastStep(Task task) {
+    if (TaskStates.isTerminal(task.getStatus().getState())) {
+      return Times.instant(task.getUpdatedAt());
+    }
+    return Times.instant(task.hasRunningSince() ? task.getRunningSince() : task.getCreatedAt());
+  }
+
+  /// When the service's tasks last made progress.
+  Instant changedAt() {
+    return changedAt;
+  }
+
+  /// Whether every slot was replaced, and each replacement watched for the monitor time.
+  boolean isComplete(Rollout rollout) {
+    return outOfDate.isEmpty() && isWatched(rollout);
+  }
+
+  /// Whether all canaries are in place, and each was watched for the monitor time.
+  boolean isHolding(Rollout rollout) {
+    return rollout.hasCanaries() && replacements.size() >= rollout.canaries() && isWatched(rollout);
+  }
+
+  private boolean isWatched(Rollout rollout) {
+    return replacements.stream().allMatch(task -> isThrough(task, rollout, rollout.monitor()));
+  }
+
+  private boolean isThrough(Task task, Rollout rollout, Duration afterRunning) {
+    // A replacement that ended for good, or was itself replaced, has had its try. It may count as
+    // failed, but holds nothing up: otherwise tasks that keep failing in turn would never let the
+    // update end.
+    if (SlotHistory.isLost(task, state)
+        || task.getRestarts() > 0
+        || TaskStates.isTerminal(task.getStatus().getState())
+        || Slot.of(task).isNowhere()) {
+      return true;
+    }
+    return TaskStates.isRunning(task)
+        ? isPast(new Wait(Times.instant(task.getRunningSince()), afterRunning).end(now))
+        : isPast(rollout.deadline(Times.instant(task.getCreatedAt())));
+  }
+
+  /// The tasks that failed since the update began or was resumed: at most one per slot, the latest
+  /// last.
+  List<Task> failed(Rollout rollout, Instant since) {
+    var failed = new ArrayList<Task>();
+    var slots = new HashSet<Slot>();
+    for (var task : ended) {
+      if (endedEarly(task, rollout, since) && slots.add(Slot.of(task))) {
+        failed.add(task);
+      }
+    }
+    for (var task : replacements) {
+      if (isStuck(task, rollout, since) && slots.add(Slot.of(task))) {
+        failed.add(task);
+      }
+    }
+    failed.sort(Comparator.comparing(task -> Times.instant(task.getUpdatedAt())));
+    return failed;
+  }
+
+  private boolean endedEarly(Task task, Rollout rollout, Instant since) {
+    if (!TaskStates.hasFailed(task) && !JobRuns.isComplete(task)) {
+      return false;
+    }
+    var policy = service.of(task).getTask().getRestartPolicy();
+    var endedAt = Times.instant(task.getUpdatedAt());
+    if (endedAt.isBefore(since) || !RestartDecision.isFailure(task, policy)) {
+      return false;
+    }
+    // Canaries are watched until they are promoted.
+    return !task.hasRunningSince()
+        || rollout.hasCanaries()
+        || !endedAt.isAfter(Times.instant(task.getRunningSince()).plus(rollout.monitor()));
+  }
+
+  /// Whether the task did not start by its deadline. A global service's task that no node may run
+  /// fails no update.
+  private boolean isStuck(Task task, Rollout rollout, Instant since) {
+    if (task.hasRunningSince()
+        || TaskStates.isTerminal(task.getStatus().getState())
+        || task.getRestarts() > 0
+        || interrupted.contains(Slot.of(task))
+        || Slot.of(task).isNowhere()) {
+      return false;
+    }
+    var begun = Times.instant(task.getCreatedAt());
+    return isPast(rollout.deadline(begun.isBefore(since) ? since : begun))
+        && isPast(rollout.deadline(upSince()));
+  }
+
+  /// Since when some node has been up; now if none is. No task can start while the only machine
+  /// reboots.
+  private Instant upSince() {
+    return state.nodes().values().stream()
+        .map(Node::getStatus)
+        .filter(node -> node.getState() != NodeState.NODE_STATE_DOWN && !node.getShuttingDown())
+        .map(node -> Times.instant(node.getSince()))
+        .map(time -> time.isAfter(now) ? Instant.EPOCH : time)
+        .min(Comparator.naturalOrder())
+        .orElse(now);
+  }
+
+  /// Whether the time has come; if not, records when the answers here change.
+  boolean isPast(Instant time) {
+    if (now.isBefore(time)) {
+      if (changesAt == null || time.isBefore(changesAt)) {
+        changesAt = time;
+      }
+      return false;
+    }
+    return true;
+  }
+}

@@ -1,0 +1,317 @@
+package dev.skein.manager.service.update;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.model.LabelRoutes;
+import dev.skein.model.Routes;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.UpdateStatus;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/// Replaces tasks that do not run their service's current revision: a limited number at a time, in
+/// the configured order and within the service's [DisruptionBudget]. It watches the replacements,
+/// and pauses, continues or rolls back when too many fail. With canaries, it holds after those
+/// until it is promoted. All its knowledge is in the state: the tasks, and the service's update
+/// status. Jobs are not updated: they run another revision in another iteration.
+///
+/// It resumes a paused update when the status is cleared, as every user's update of the service
+/// does.
+public record UpdatePlanner(TaskFactory tasks) implements Planner {
+  /// Maximum slots of a service replaced per round.
+  private static final int REPLACED_PER_ROUND = 1_000;
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var round = new Round(state, now);
+    for (var id : toLookAt(state, dirty)) {
+      var service = state.service(id);
+      if (service != null
+          && ServiceStates.getsTasks(service)
+          && !JobRuns.isJob(service)
+          && (UpdateStates.isRolling(service) || service.getRevisionsCount() > 0)) {
+        round.roll(service);
+      }
+    }
+    return round.plan.build();
+  }
+
+  /// Changed services, and those with a changed slot that are being updated or have to be.
+  private static Set<String> toLookAt(ClusterState state, Dirty dirty) {
+    var ids = new LinkedHashSet<>(dirty.services());
+    if (!dirty.nodes().isEmpty()) {
+      // A progress deadline counts from when some node has been up.
+      state.services().values().stream()
+          .filter(UpdateStates::isRolling)
+          .map(Service::getId)
+          .forEach(ids::add);
+    }
+    var lineages = dirty.lineages(state);
+    for (var slot : dirty.slots()) {
+      var service = ids.contains(slot.serviceId()) ? null : state.service(slot.serviceId());
+      if (service != null
+          && (UpdateStates.isRolling(service) || isOutOfDate(service, lineages.of(slot)))) {
+        ids.add(service.getId());
+      }
+    }
+    return ids;
+  }
+
+  private static boolean isOutOfDate(Service service, SlotHistory lineage) {
+    if (service.getRevisionsCount() == 0) {
+      return false;
+    }
+    var filling = lineage.filling();
+    return !filling.isEmpty() && !Revisions.isCurrent(service, filling.getLast());
+  }
+
+  private final class Round {
+    private final ClusterState state;
+    private final Set<String> restoredRoutes = new HashSet<>();
+    private final Instant now;
+    private final Plan.Builder plan = Plan.builder();
+
+    Round(ClusterState state, Instant now) {
+      this.state = state;
+      this.now = now;
+    }
+
+    void roll(Service service) {
+      var rollout = Rollout.of(service);
+      // What a completed start-first rollback has left is not subject to the order of updates.
+      var stopFirst = !rollout.isStartFirst() && !service.getUpdateStatus().hasCompletedAt();
+      var slots = new RolloutProgress(state, new ServiceRevisions(service), stopFirst, now);
+      // If the service went back to what a slot still runs, the slot's replacement is needless.
+      slots.needless().forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
+      if (UpdateStates.isPaused(service)) {
+        return;
+      }
+      if (!UpdateStates.isRolling(service)) {
+        if (!slots.outOfDate().isEmpty()) {
+          begin(service);
+          replaceNext(service, slots, rollout);
+        }
+        return;
+      }
+      var begunAt = begunAt(service);
+      var failed = slots.failed(rollout, begunAt);
+      if (rollout.isTooMany(failed.size(), slots.slotCount())
+          && stopFor(failed.getLast(), service, rollout)) {
+        return;
+      }
+      if (slots.isComplete(rollout)) {
+        complete(service, rollout);
+        return;
+      }
+      if (slots.isHolding(rollout)) {
+        hold(service, slots);
+      } else if (!replaceNext(service, slots, rollout) && isOutOfBudget(slots, rollout, begunAt)) {
+        pause(
+            service,
+            rollout,
+            ": no replica may be taken down, because with those that do not run the "
+                + service.getSpec().getMaxUnavailable()
+                + " of --max-unavailable are down already");
+        return;
+      }
+      var changesAt = slots.changesAt();
+      if (changesAt != null) {
+        plan.wake(new DirtyKey.OfService(service.getId()), changesAt);
+      }
+    }
+
+    /// When the update began or was resumed. If that is in the future, because a clock was set
+    /// back, all failures of the revision count.
+    private Instant begunAt(Service service) {
+      var begunAt = Times.instant(service.getUpdateStatus().getStartedAt());
+      return Wait.isImpossible(begunAt, now) ? Instant.EPOCH : begunAt;
+    }
+
+    private void report(Service service, UpdateStatus.Builder status) {
+      plan.update(service.toBuilder().setUpdateStatus(status).build());
+    }
+
+    private void begin(Service service) {
+      report(
+          service,
+          UpdateStatus.newBuilder()
+              .setState(UpdateState.UPDATE_STATE_UPDATING)
+              .setStartedAt(Times.timestamp(now))
+              .setMessage("update in progress"));
+    }
+
+    /// Reports that the canaries run and that the user must decide.
+    private void hold(Service service, RolloutProgress slots) {
+      var message =
+          "%d of %d replicas run the new version; the update waits to be promoted or rolled back"
+              .formatted(slots.replaced(), slots.slotCount());
+      var status = service.getUpdateStatus();
+      if (status.getState() != UpdateState.UPDATE_STATE_CANARY
+          || !status.getMessage().equals(message)) {
+        report(
+            service,
+            status.toBuilder().setState(UpdateState.UPDATE_STATE_CANARY).setMessage(message));
+      }
+    }
+
+    private void complete(Service service, Rollout rollout) {
+      var rollback = rollout.rollback();
+      report(
+          service,
+          service.getUpdateStatus().toBuilder()
+              .setState(
+                  rollback
+                      ? UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
+                      : UpdateState.UPDATE_STATE_COMPLETED)
+              .setCompletedAt(Times.timestamp(now))
+              // Keep the cause: a rollback may be over before anybody has read it.
+              .setMessage(
+                  rollback
+                      ? "rollback completed: " + service.getUpdateStatus().getMessage()
+                      : "update completed"));
+    }
+
+    /// Acts on a failure; false when the update continues.
+    private boolean stopFor(Task failed, Service service, Rollout rollout) {
+      if (rollout.action() == FailureAction.FAILURE_ACTION_CONTINUE) {
+        return false;
+      }
+      if (rollout.action() == FailureAction.FAILURE_ACTION_ROLLBACK
+          && !rollout.rollback()
+          && service.hasPreviousSpec()) {
+        rollBack(service, cause(failed));
+      } else {
+        pause(service, rollout, cause(failed));
+      }
+      return true;
+    }
+
+    private void pause(Service service, Rollout rollout, String cause) {
+      var rollback = rollout.rollback();
+      report(
+          service,
+          service.getUpdateStatus().toBuilder()
+              .setState(
+                  rollback
+                      ? UpdateState.UPDATE_STATE_ROLLBACK_PAUSED
+                      : UpdateState.UPDATE_STATE_PAUSED)
+              .setMessage((rollback ? "rollback paused" : "update paused") + cause));
+    }
+
+    /// Makes the previous spec a new revision. Versions only count up, so that a version's meaning
+    /// never changes. A route that another service has taken meanwhile stays with that one.
+    private void rollBack(Service service, String cause) {
+      var previous = UpdateStates.previousSpec(service);
+      var taken = new ArrayList<Route>();
+      var lost = "";
+      for (var route : previous.getRoutesList()) {
+        var obstacle = ClusterRoutes.obstacle(state, service.getId(), route);
+        var address = Routes.address(route);
+        if (obstacle != null || !restoredRoutes.add(address)) {
+          taken.add(route);
+          lost =
+              "; not all routes are restored: "
+                  + (obstacle == null ? address + " is in use" : obstacle);
+        }
+      }
+      plan.update(
+          service.toBuilder()
+              .addRevisions(Revisions.retired(service))
+              .setSpec(LabelRoutes.without(previous, taken))
+              .clearPreviousSpec()
+              .clearPreviousSpecVersion()
+              .setSpecVersion(service.getSpecVersion() + 1)
+              .setUpdateStatus(
+                  UpdateStatus.newBuilder()
+                      .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
+                      .setStartedAt(Times.timestamp(now))
+                      .setMessage("update rolled back" + cause + lost))
+              .build());
+    }
+
+    private String cause(Task failed) {
+      var status = new WaitReasons(state).explained(failed).getStatus();
+      var why = status.getErr().isEmpty() ? status.getMessage() : status.getErr();
+      return " due to failure or early termination of task "
+          + failed.getId()
+          + (why.isEmpty() ? "" : ": " + why);
+    }
+
+    /// Replaces as many slots as are allowed now, up to the limit of a round. This round's changes
+    /// cause the next.
+    ///
+    /// @return false when only the budget keeps the update from continuing
+    private boolean replaceNext(Service service, RolloutProgress slots, Rollout rollout) {
+      var underWay = slots.underWay(rollout);
+      var places = Math.min(REPLACED_PER_ROUND, rollout.places(slots.replaced(), underWay));
+      var budget = DisruptionBudget.of(state, service);
+      var refused = false;
+      for (var lineage : slots.outOfDate()) {
+        if (places == 0) {
+          break;
+        }
+        if (rollout.isStartFirst() || budget.takeDown(Slot.of(lineage.filling().getLast()))) {
+          replace(service, lineage, rollout);
+          places--;
+          underWay++;
+        } else {
+          refused = true;
+        }
+      }
+      return !refused || underWay > 0;
+    }
+
+    /// Whether the update has made no progress for so long that it would wait forever.
+    private boolean isOutOfBudget(RolloutProgress slots, Rollout rollout, Instant begunAt) {
+      var changedAt = slots.changedAt();
+      return slots.isPast(rollout.deadline(changedAt.isBefore(begunAt) ? begunAt : changedAt));
+    }
+
+    private void replace(Service service, SlotHistory lineage, Rollout rollout) {
+      var filling = lineage.filling();
+      var kept =
+          rollout.isStartFirst()
+              ? filling.stream().filter(TaskStates::isRunning).toList()
+              : List.<Task>of();
+      for (var task : filling) {
+        if (!kept.contains(task)) {
+          plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+        }
+      }
+      // Start-first, the old task runs until the new one does; otherwise the new one waits until
+      // the old one has stopped.
+      var desired =
+          kept.isEmpty() && lineage.hasOneThatMayRun(state)
+              ? TaskState.TASK_STATE_READY
+              : TaskState.TASK_STATE_RUNNING;
+      var slot = Slot.of(filling.getLast());
+      plan.create(tasks.create(service, slot, service.getSpecVersion(), desired, now).build());
+    }
+  }
+}

@@ -1,0 +1,183 @@
+package dev.skein.manager.service.admission;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Specs;
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.InMemoryStore;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// What another spec means for a service, and what its user is told.
+class ServiceUpdateTest {
+  private static final Instant NOW = Instant.parse("2026-01-02T03:04:05Z");
+
+  private final InMemoryStore store = new InMemoryStore();
+  private final Admission admission = new Admission(List::of, new SecureRandom());
+
+  private Admitted admit(Mutation mutation) throws Rejection {
+    var admitted = admission.admit(store.state(), mutation);
+    store.commit(ChangeSets.of(NOW, admitted.changes()));
+    return admitted;
+  }
+
+  private Admitted create(ServiceSpec spec) throws Rejection {
+    return admit(
+        new Mutation.CreateService(
+            CreateServiceRequest.newBuilder().setSpec(spec).build(), spec.getName(), NOW));
+  }
+
+  private Admitted update(ServiceSpec spec) throws Rejection {
+    return admit(
+        new Mutation.UpdateService(
+            UpdateServiceRequest.newBuilder().setRef(spec.getName()).setSpec(spec).build(), NOW));
+  }
+
+  private Service web() {
+    return Objects.requireNonNull(store.state().service("web"));
+  }
+
+  private static ServiceSpec env(String... variables) {
+    var spec = Specs.web().toBuilder();
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().addAllEnv(List.of(variables));
+    return spec.build();
+  }
+
+  private static ServiceSpec image(String image) {
+    var spec = Specs.web().toBuilder();
+    spec.getTaskTemplateBuilder().clearRuntime().getContainerSpecBuilder().setImage(image);
+    return spec.build();
+  }
+
+  @Test
+  void whatTasksSeeTheSameWayIsNoNewRevisionButStoredAsWritten() throws Rejection {
+    create(env("A=1", "B=2"));
+    update(env("B=2", "A=1"));
+    assertThat(web().getSpecVersion()).isEqualTo(1);
+    assertThat(web().getSpec()).isEqualTo(env("B=2", "A=1"));
+  }
+
+  @Test
+  void processesDoNotBecomeContainers() throws Rejection {
+    create(Specs.web());
+    assertThatThrownBy(() -> update(image("nginx")))
+        .hasMessage(
+            "service web runs processes of the host, which have no image, and cannot be updated to"
+                + " run nginx: create another service for that");
+  }
+
+  @Test
+  void containersDoNotBecomeProcesses() throws Rejection {
+    create(image("nginx"));
+    assertThatThrownBy(() -> update(Specs.web()))
+        .hasMessage(
+            "service web runs containers of the image nginx and cannot be updated to run processes"
+                + " of the host: create another service for that");
+    update(image("nginx:1.28"));
+    assertThat(web().getSpecVersion()).isEqualTo(2);
+  }
+
+  @Test
+  void aHostnameAndGroupsOfAProcessGetAWarning() throws Rejection {
+    create(Specs.web());
+    var named = Specs.web().toBuilder();
+    named.getTaskTemplateBuilder().getContainerSpecBuilder().setHostname("box");
+    assertThat(update(named.build()).warnings())
+        .singleElement()
+        .asString()
+        .contains("its node's host name");
+    var grouped = Specs.web().toBuilder();
+    grouped.getTaskTemplateBuilder().getContainerSpecBuilder().addGroups("tape");
+    assertThat(update(grouped.build()).warnings())
+        .singleElement()
+        .asString()
+        .contains("its user's groups");
+  }
+
+  private static ServiceSpec placed(String constraint, String spread) {
+    var spec = Specs.web().toBuilder();
+    var placement = spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints(constraint);
+    placement.addPreferencesBuilder().getSpreadBuilder().setSpreadDescriptor(spread);
+    return spec.build();
+  }
+
+  @Test
+  void aPlacementThatNamesWhatNoNodeHasIsAcceptedWithAWarning() throws Rejection {
+    assertThat(create(placed("foo==bar", "node.role")).warnings())
+        .satisfiesExactly(
+            first ->
+                assertThat(first)
+                    .startsWith("constraint 'foo==bar' has the unknown key 'foo': use node.id,")
+                    .endsWith("no node satisfies it, so that no task will run"),
+            second ->
+                assertThat(second)
+                    .isEqualTo(
+                        "placement preference 'spread=node.role' has no effect: use"
+                            + " node.labels.NAME or engine.labels.NAME"));
+    assertThat(update(placed("node.role==worker", "node.labels.zone")).warnings()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"foo==bar", "node.role==boss", "node.ip==10.1", "node.ip==10.0.0.0/40"})
+  void anUpdateThatWouldStopEveryTaskForASlipIsRefused(String constraint) throws Rejection {
+    create(Specs.web());
+    assertThatThrownBy(() -> update(placed(constraint, "node.labels.zone")))
+        .hasMessageStartingWith("constraint '" + constraint + "' has the ")
+        .hasMessageEndingWith("every task of the service would be stopped");
+  }
+
+  @Test
+  void aNodesNameAsItIsWrittenComesBeforeOneInAnotherCase() throws Rejection {
+    store.commit(
+        ChangeSets.of(
+            NOW,
+            ChangeSets.create(Specs.worker("n1", "Alpha")),
+            ChangeSets.create(Specs.worker("n2", "alpha"))));
+    assertThat(Lookup.node(store.state(), "alpha").getId()).isEqualTo("n2");
+    assertThat(Lookup.node(store.state(), "Alpha").getId()).isEqualTo("n1");
+    assertThatThrownBy(() -> Lookup.node(store.state(), "ALPHA")).hasMessageContaining("ambiguous");
+  }
+
+  @Test
+  void aServiceIsFoundByItsNameInAnyCase() throws Rejection {
+    create(Specs.named("Web"));
+    assertThat(Lookup.service(store.state(), "web").getSpec().getName()).isEqualTo("Web");
+    admit(new Mutation.RemoveService(RemoveServiceRequest.newBuilder().setRef("wEB").build()));
+    assertThat(store.state().serviceByName("Web")).isNull();
+  }
+
+  @Test
+  void otherOptionsOfARollbackResumeItAsARollback() throws Rejection {
+    create(Specs.web());
+    var paused = web().toBuilder();
+    paused.getUpdateStatusBuilder().setState(UpdateState.UPDATE_STATE_ROLLBACK_PAUSED);
+    store.commit(ChangeSets.of(NOW, ChangeSets.update(paused.build())));
+    var spec = Specs.web().toBuilder();
+    spec.getRollbackConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_STOP_FIRST);
+    update(spec.build());
+    assertThat(web().getUpdateStatus().getState())
+        .isEqualTo(UpdateState.UPDATE_STATE_ROLLBACK_STARTED);
+    spec.getRollbackConfigBuilder().setParallelism(2);
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().addEnv("A=1");
+    update(spec.build());
+    assertThat(web().hasUpdateStatus()).as("a new revision is an update").isFalse();
+  }
+}

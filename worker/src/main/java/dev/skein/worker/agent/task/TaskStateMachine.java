@@ -1,0 +1,417 @@
+package dev.skein.worker.agent.task;
+
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.ContainerStatus;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.worker.agent.health.TaskHealth;
+import dev.skein.worker.agent.task.WorkerTask.Operation;
+import dev.skein.worker.runtime.Exit;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Moves one task a step at a time: turns `(task, event, now)` into the next task and its
+/// operations. Pure.
+///
+/// Level-triggered: an event changes the known state, then [#settle] does everything that this
+/// state needs, so repeated, late and reordered events do no harm. One operation runs at a time;
+/// later needs wait for it.
+///
+/// A terminal state means that no process of the task runs any more. Stop-first updates and fixed
+/// ports depend on that.
+public final class TaskStateMachine {
+
+  /// The pause before a failed stop or removal is tried again.
+  public static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+
+  /// Longer status texts are cut.
+  static final int TEXT_LENGTH_MAX = 1024;
+
+  private TaskStateMachine() {}
+
+  /// The task after an event, and the operations to start now.
+  public record Step(WorkerTask task, List<TaskEffect> effects) {}
+
+  /// Takes a task that this node did not know.
+  public static Step assigned(AssignedTask assigned, Instant now) {
+    var observed = assigned.getTask().getStatus();
+    var fresh =
+        WorkerTask.idle(assigned, observed, assigned.getTask().getDesiredState()).withHeld(false);
+    if (TaskStates.isTerminal(observed.getState())) {
+      return new Step(fresh, List.of());
+    }
+    if (hasMigrated(fresh)) {
+      return takeOver(fresh);
+    }
+    if (fresh.isUnwanted()) {
+      return new Step(move(fresh, TaskState.TASK_STATE_SHUTDOWN, "shutdown", "", now), List.of());
+    }
+    if (TaskStates.isBefore(TaskState.TASK_STATE_READY, observed.getState())) {
+      // It was started here before, and a task never starts again.
+      return new Step(
+          move(fresh, TaskState.TASK_STATE_FAILED, "lost", "the node no longer has the task", now),
+          List.of());
+    }
+    if (!assigned.hasSpec()) {
+      return new Step(
+          move(
+              fresh,
+              TaskState.TASK_STATE_REJECTED,
+              "rejected",
+              "the task came without a spec",
+              now),
+          List.of());
+    }
+    return settle(moveIfLater(fresh, TaskState.TASK_STATE_ACCEPTED, "accepted", now), now);
+  }
+
+  /// Takes over a task that an earlier agent of this node saved.
+  ///
+  /// @param known the saved task
+  /// @param running the runtime's record of the started task, running or ended; null when there is
+  ///     none
+  public static Step recovered(WorkerTask known, TaskEvent.@Nullable Started running, Instant now) {
+    var saved = WorkerTask.idle(known.assignment(), known.status(), known.desired());
+    var idle = known.gone() ? saved.withGone() : saved;
+    if (TaskStates.isTerminal(idle.state())) {
+      return settle(idle, now);
+    }
+    if (running != null) {
+      // The agent may have died after the start, before saving it.
+      return settle(
+          idle.state() == TaskState.TASK_STATE_RUNNING
+              ? idle.withHealthcheck(running.healthcheck())
+              : started(idle, running, now),
+          now);
+    }
+    if (hasMigrated(idle) && !idle.gone()) {
+      return takeOver(idle);
+    }
+    if (TaskStates.isBefore(TaskState.TASK_STATE_STARTING, idle.state())) {
+      return settle(
+          move(
+              idle,
+              TaskState.TASK_STATE_FAILED,
+              "lost",
+              "the task ended while the node was down",
+              now),
+          now);
+    }
+    // The earlier agent's preparation is gone, so the task begins again. The managers ignore steps
+    // that they know, so they only see it move forward.
+    var again =
+        idle.withStatus(idle.status().toBuilder().setState(TaskState.TASK_STATE_ACCEPTED).build());
+    // The managers may have withdrawn or replaced the task while this node was away.
+    return settle(again.isUnwanted() ? again : again.withOperation(Operation.CONFIRM), now);
+  }
+
+  private static boolean hasMigrated(WorkerTask task) {
+    return !task.assignment().getTask().getMigrationId().isEmpty();
+  }
+
+  /// Also for a task that is no longer wanted: its guest gets a regular stop.
+  private static Step takeOver(WorkerTask task) {
+    return new Step(
+        task.withOperation(Operation.START).withHeld(true), List.of(TaskEffect.TAKE_OVER));
+  }
+
+  /// Applies an event to a known task.
+  public static Step on(WorkerTask task, TaskEvent event, Instant now) {
+    return settle(absorb(task, event, now), now);
+  }
+
+  private static WorkerTask absorb(WorkerTask task, TaskEvent event, Instant now) {
+    return switch (event) {
+      case TaskEvent.Assigned(var newer) -> reassign(confirmed(task), newer);
+      case TaskEvent.Unassigned() -> confirmed(task).withGone();
+      case TaskEvent.Drained() -> task.withDrained();
+      case TaskEvent.Skipped() ->
+          task.operation() == Operation.PREPARE || task.operation() == Operation.START
+              ? task.withOperation(Operation.NONE)
+              : task;
+      case TaskEvent.Preparing(var progress) ->
+          task.operation() == Operation.PREPARE
+              ? task.withStatus(task.status().toBuilder().setMessage(cut(progress)).build())
+              : task;
+      case TaskEvent.Prepared() ->
+          task.operation() == Operation.PREPARE
+              ? moveIfLater(
+                  task.withOperation(Operation.NONE), TaskState.TASK_STATE_READY, "prepared", now)
+              : task;
+      case TaskEvent.PrepareFailed(var reason) ->
+          task.operation() == Operation.PREPARE
+              ? refuse(task.withOperation(Operation.NONE), reason, now)
+              : task;
+      case TaskEvent.Started started ->
+          task.operation() == Operation.START
+              ? started(task.withOperation(Operation.NONE), started, now)
+              : task;
+      case TaskEvent.StartFailed(var reason) ->
+          task.operation() == Operation.START
+              ? move(
+                  task.withOperation(Operation.NONE),
+                  TaskState.TASK_STATE_FAILED,
+                  "starting",
+                  reason,
+                  now)
+              : task;
+      case TaskEvent.Exited exited ->
+          TaskStates.isBefore(task.state(), TaskState.TASK_STATE_STARTING)
+                  || TaskStates.isTerminal(task.state())
+              ? task
+              : ended(task.withOperation(Operation.NONE), exited, now);
+      case TaskEvent.Probed(var healthy, var output) -> probed(task, healthy, output, now);
+      case TaskEvent.StopFailed(var reason) ->
+          task.operation() == Operation.STOP ? retryLater(task, reason, now) : task;
+      case TaskEvent.Removed() ->
+          task.operation() == Operation.REMOVE
+              ? task.withOperation(Operation.NONE).withHeld(false)
+              : task;
+      case TaskEvent.RemoveFailed(var reason) ->
+          task.operation() == Operation.REMOVE ? retryLater(task, reason, now) : task;
+      case TaskEvent.Tick() -> task;
+    };
+  }
+
+  private static WorkerTask confirmed(WorkerTask task) {
+    return task.operation() == Operation.CONFIRM ? task.withOperation(Operation.NONE) : task;
+  }
+
+  private static WorkerTask reassign(WorkerTask task, AssignedTask newer) {
+    var merged = task.assignment().toBuilder().setTask(newer.getTask());
+    if (!newer.getReplica().isEmpty()) {
+      merged.setReplica(newer.getReplica());
+    }
+    if (newer.hasSpec()) {
+      merged
+          .setSpec(newer.getSpec())
+          .setServiceName(newer.getServiceName())
+          .clearPorts()
+          .addAllPorts(newer.getPortsList());
+    }
+    var desired = TaskStates.later(task.desired(), newer.getTask().getDesiredState());
+    if (TaskStates.isTerminal(newer.getTask().getStatus().getState())) {
+      // The managers gave the task up (its node was away too long) and may have replaced it.
+      desired = TaskStates.later(desired, TaskState.TASK_STATE_SHUTDOWN);
+    }
+    // The managers do not know the image's health check.
+    var container = task.spec().getContainerSpec();
+    var check = task.isStarted() && container.hasHealthcheck() ? container.getHealthcheck() : null;
+    return task.withAssignment(merged.build()).withHealthcheck(check).withDesired(desired);
+  }
+
+  private static WorkerTask refuse(WorkerTask task, String reason, Instant now) {
+    return TaskStates.isBefore(task.state(), TaskState.TASK_STATE_STARTING)
+        ? move(task, TaskState.TASK_STATE_REJECTED, "preparing", reason, now)
+        : move(task, TaskState.TASK_STATE_FAILED, "preparing", reason, now);
+  }
+
+  private static WorkerTask started(WorkerTask before, TaskEvent.Started started, Instant now) {
+    var task = before.withHealthcheck(started.healthcheck());
+    // A task with a health check is RUNNING only after a probe has passed, maybe on another node.
+    var check = task.state() == TaskState.TASK_STATE_RUNNING ? null : task.healthCheck();
+    var moved =
+        check == null
+            ? moveIfLater(task, TaskState.TASK_STATE_RUNNING, "started", now)
+            : moveIfLater(task, TaskState.TASK_STATE_STARTING, "starting", now);
+    var status =
+        moved.status().toBuilder()
+            .setContainerStatus(
+                ContainerStatus.newBuilder().setContainerId(task.id()).setPid(started.pid()))
+            .clearPorts()
+            .addAllPorts(started.ports());
+    if (started.vm() != null) {
+      status.setVm(started.vm());
+    }
+    if (check != null) {
+      status.setHealth(TaskHealth.starting(check, now).status(check));
+    }
+    return moved.withStatus(status.build());
+  }
+
+  /// Stores a probe's result in the task's status; [#proceed] acts on it.
+  private static WorkerTask probed(WorkerTask task, boolean healthy, String output, Instant now) {
+    var check = task.healthCheck();
+    var health = task.health();
+    if (check == null || health == null || !health.probing()) {
+      return task;
+    }
+    var next = health.probed(check, healthy, cut(output), now);
+    if (!task.isStarted() || task.isUnwanted() || task.operation() != Operation.NONE) {
+      // The task is being stopped, so its health no longer counts.
+      return task.withHealth(next);
+    }
+    var runs = healthy ? moveIfLater(task, TaskState.TASK_STATE_RUNNING, "started", now) : task;
+    var status =
+        runs.status().toBuilder()
+            .setHealth(next.status(check))
+            .setErr(cut(next.problem(check)))
+            .build();
+    return runs.withStatus(status).withHealth(next);
+  }
+
+  /// All processes of the task have ended; chooses the terminal state.
+  private static WorkerTask ended(WorkerTask task, TaskEvent.Exited exit, Instant now) {
+    var status = task.status().toBuilder();
+    status.getContainerStatusBuilder().setExitCode(exit.code());
+    var withCode = task.withStatus(status.build());
+    var memory = exit.oomKilled() ? Exit.OUT_OF_MEMORY : "";
+    if (task.isUnwanted()) {
+      return move(withCode, TaskState.TASK_STATE_SHUTDOWN, "shutdown", memory, now);
+    }
+    if (task.isUnhealthy()) {
+      var health = task.status().getHealth();
+      var reason =
+          "unhealthy: %sthe health check failed %d times in a row: %s"
+              .formatted(
+                  exit.oomKilled() ? memory + "; " : "",
+                  health.getFailingStreak(),
+                  health.getOutput());
+      return move(withCode, TaskState.TASK_STATE_FAILED, "unhealthy", reason, now);
+    }
+    return exit.code() == 0
+        ? move(withCode, TaskState.TASK_STATE_COMPLETE, "finished", memory, now)
+        : move(withCode, TaskState.TASK_STATE_FAILED, "started", exit.reason(), now);
+  }
+
+  private static WorkerTask retryLater(WorkerTask task, String reason, Instant now) {
+    var noted = task.status().toBuilder().setErr(cut(reason)).build();
+    return task.withOperation(Operation.NONE).withStatus(noted).withDue(now.plus(RETRY_DELAY));
+  }
+
+  /// Starts the next operation that the task needs, unless one is under way.
+  static Step settle(WorkerTask task, Instant now) {
+    var effects = new ArrayList<TaskEffect>(2);
+    var settled = task;
+    while (true) {
+      var next = proceed(settled, effects, now);
+      if (next == null) {
+        return new Step(settled, List.copyOf(effects));
+      }
+      settled = next;
+    }
+  }
+
+  /// The task one step further, or null when there is nothing to do now.
+  private static @Nullable WorkerTask proceed(
+      WorkerTask task, List<TaskEffect> effects, Instant now) {
+    if (task.operation() != Operation.NONE) {
+      return null;
+    }
+    if (TaskStates.isTerminal(task.state())) {
+      return clean(task, effects, now);
+    }
+    if (task.isUnwanted()) {
+      return shutDown(task, effects, now);
+    }
+    if (task.isUnhealthy()) {
+      // The status has told the managers, so the mesh sends the task nothing more.
+      return stop(task, effects, now);
+    }
+    return switch (task.state()) {
+      case TASK_STATE_ACCEPTED -> move(task, TaskState.TASK_STATE_PREPARING, "preparing", "", now);
+      case TASK_STATE_PREPARING -> {
+        effects.add(TaskEffect.PREPARE);
+        yield task.withOperation(Operation.PREPARE).withHeld(true);
+      }
+      case TASK_STATE_READY ->
+          TaskStates.isBefore(task.desired(), TaskState.TASK_STATE_RUNNING)
+              ? null
+              : move(task, TaskState.TASK_STATE_STARTING, "starting", "", now);
+      case TASK_STATE_STARTING -> {
+        if (task.isStarted()) {
+          yield watch(task, effects, now);
+        }
+        effects.add(TaskEffect.START);
+        yield task.withOperation(Operation.START).withHeld(true);
+      }
+      case TASK_STATE_RUNNING -> watch(task, effects, now);
+      default -> null;
+    };
+  }
+
+  /// Starts a health probe when it is due.
+  private static @Nullable WorkerTask watch(
+      WorkerTask task, List<TaskEffect> effects, Instant now) {
+    var check = task.healthCheck();
+    var health = task.health();
+    if (check == null) {
+      return null;
+    }
+    if (health == null) {
+      return task.withHealth(
+          task.state() == TaskState.TASK_STATE_RUNNING
+              ? TaskHealth.resumed(check, now)
+              : TaskHealth.starting(check, now));
+    }
+    if (!health.isDue(now)) {
+      return null;
+    }
+    effects.add(TaskEffect.PROBE);
+    return task.withHealth(health.begun());
+  }
+
+  private static @Nullable WorkerTask shutDown(
+      WorkerTask task, List<TaskEffect> effects, Instant now) {
+    if (!task.isStarted()) {
+      return move(task, TaskState.TASK_STATE_SHUTDOWN, "shutdown", "", now);
+    }
+    if (!task.drained()) {
+      // The mesh does not have tasks that are still starting.
+      if (task.gone() || !task.isPublished() || task.state() == TaskState.TASK_STATE_STARTING) {
+        return task.withDrained();
+      }
+      if (task.due() == null) {
+        return task.withDue(now.plus(task.stopGrace()));
+      }
+      return isDue(task, now) ? task.withDrained() : null;
+    }
+    return stop(task, effects, now);
+  }
+
+  private static @Nullable WorkerTask stop(WorkerTask task, List<TaskEffect> effects, Instant now) {
+    if (!isDue(task, now)) {
+      return null;
+    }
+    effects.add(TaskEffect.STOP);
+    return task.withOperation(Operation.STOP);
+  }
+
+  private static @Nullable WorkerTask clean(
+      WorkerTask task, List<TaskEffect> effects, Instant now) {
+    var forget = task.gone() || task.desired() == TaskState.TASK_STATE_REMOVE;
+    if (!task.held() || !forget || !isDue(task, now)) {
+      return null;
+    }
+    effects.add(TaskEffect.REMOVE);
+    return task.withOperation(Operation.REMOVE);
+  }
+
+  private static boolean isDue(WorkerTask task, Instant now) {
+    var due = task.due();
+    return due == null || !now.isBefore(due);
+  }
+
+  private static WorkerTask moveIfLater(
+      WorkerTask task, TaskState to, String message, Instant now) {
+    return TaskStates.isBefore(task.state(), to) ? move(task, to, message, "", now) : task;
+  }
+
+  private static WorkerTask move(
+      WorkerTask task, TaskState to, String message, String err, Instant now) {
+    if (!TaskStates.mayReport(task.state(), to)) {
+      throw new IllegalStateException(
+          "task %s can't move from %s to %s".formatted(task.id(), task.state(), to));
+    }
+    var status = task.status().toBuilder().setState(to).setTimestamp(Times.timestamp(now));
+    return task.withStatus(status.setMessage(cut(message)).setErr(cut(err)).build());
+  }
+
+  private static String cut(String text) {
+    return text.length() <= TEXT_LENGTH_MAX ? text : text.substring(0, TEXT_LENGTH_MAX - 1) + "…";
+  }
+}

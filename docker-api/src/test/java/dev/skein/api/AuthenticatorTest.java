@@ -11,7 +11,7 @@ import dev.skein.api.http.ApiException;
 import dev.skein.manager.access.admission.TokenAdmission;
 import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.Credential;
 import dev.skein.model.Features;
@@ -65,7 +65,8 @@ final class AuthenticatorTest {
   @BeforeEach
   void start() throws Exception {
     InstantSource clock = () -> now;
-    var mutations = new Mutations(store, new Admission(List::of, random), clock, Runnable::run);
+    var mutations =
+        new MutationExecutor(store, new Admission(List::of, random), clock, Runnable::run);
     var name = InProcessServerBuilder.generateName();
     leader =
         InProcessServerBuilder.forName(name)

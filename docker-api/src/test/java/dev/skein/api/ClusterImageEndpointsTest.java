@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.api.HttpClientSocket.Answer;
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.image.service.ImageRecordsService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.Features;
@@ -78,7 +78,7 @@ class ClusterImageEndpointsTest {
     var admission = new Admission(List::of, new SecureRandom());
     var records =
         new ImageRecordsService(
-            store, new Mutations(store, admission, clock, Runnable::run), clock);
+            store, new MutationExecutor(store, admission, clock, Runnable::run), clock);
     api =
         ApiFixture.over(
             () ->

@@ -9,7 +9,7 @@ import dev.skein.api.http.ApiConfig;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.member.ca.RootAuthority;
@@ -70,7 +70,8 @@ class DashboardTest {
   @BeforeEach
   void start(@TempDir Path directory) throws Exception {
     var random = new SecureRandom();
-    var mutations = new Mutations(store, new Admission(List::of, random), CLOCK, Runnable::run);
+    var mutations =
+        new MutationExecutor(store, new Admission(List::of, random), CLOCK, Runnable::run);
     var control =
         new ControlService(
             store,

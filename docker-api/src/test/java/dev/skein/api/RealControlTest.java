@@ -7,7 +7,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.member.ca.RootAuthority;
@@ -79,7 +79,7 @@ class RealControlTest {
     var control =
         new ControlService(
             store,
-            new Mutations(store, admission, InstantSource.system(), Runnable::run),
+            new MutationExecutor(store, admission, InstantSource.system(), Runnable::run),
             List::of,
             nodeId -> CompletableFuture.allOf(),
             events,

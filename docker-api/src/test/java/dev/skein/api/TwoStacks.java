@@ -10,7 +10,7 @@ import dev.skein.host.file.BlobStore;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.report.CapacityService;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.capacity.usage.UsageService;
@@ -129,7 +129,8 @@ final class TwoStacks implements AutoCloseable {
   }
 
   private List<BindableService> services() {
-    var mutations = new Mutations(store, new Admission(List::of, random), clock, Runnable::run);
+    var mutations =
+        new MutationExecutor(store, new Admission(List::of, random), clock, Runnable::run);
     var stats = new ClusterStats(clock);
     var logs = new LogBroker(ids, clock);
     logs.begin(store, logThread, (_, _) -> false);

@@ -4,26 +4,25 @@ import com.google.protobuf.Message;
 import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.access.token.TokenSweeper;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
-import dev.skein.manager.admission.OldLeader;
+import dev.skein.manager.admission.LegacyLeader;
+import dev.skein.manager.admission.MutationExecutor;
+import dev.skein.manager.backup.BackupScheduler;
+import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.capacity.report.CapacityService;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.capacity.usage.UsageCollector;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.dashboard.ViewsService;
-import dev.skein.manager.duty.LeaderDuty;
-import dev.skein.manager.duty.ManagerConfig;
-import dev.skein.manager.duty.backup.BackupScheduler;
-import dev.skein.manager.duty.backup.RepositoryWriter;
-import dev.skein.manager.duty.upgrade.UpgradeService;
 import dev.skein.manager.image.service.ImageRecordsService;
 import dev.skein.manager.image.transfer.TransferService;
+import dev.skein.manager.leader.LeaderRoutine;
+import dev.skein.manager.leader.ManagerConfig;
 import dev.skein.manager.member.AuditTrailService;
 import dev.skein.manager.member.CertificateAuthorityService;
-import dev.skein.manager.member.ManagerRoster;
+import dev.skein.manager.member.DemotionReconciler;
+import dev.skein.manager.member.MembershipReconciler;
 import dev.skein.manager.member.MembershipService;
 import dev.skein.manager.member.RaftMetrics;
-import dev.skein.manager.member.RoleFollower;
 import dev.skein.manager.plan.loop.ControlLoop;
 import dev.skein.manager.plan.loop.LoopMetrics;
 import dev.skein.manager.plan.loop.Planners;
@@ -44,6 +43,7 @@ import dev.skein.manager.service.autoscale.Autoscaler;
 import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.log.LogBroker;
+import dev.skein.manager.upgrade.UpgradeService;
 import dev.skein.manager.volume.backup.RepositoryChecker;
 import dev.skein.manager.volume.backup.VolumeBackupService;
 import dev.skein.manager.volume.service.ClusterVolumeService;
@@ -54,7 +54,7 @@ import dev.skein.model.Proxies;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.ReportRequest;
-import dev.skein.state.ClusterMachine;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import dev.skein.state.ratis.ConnectionLimiter;
@@ -124,11 +124,11 @@ public final class ManagerNode implements AutoCloseable {
   private final CallAudit callAudit;
   private final AuditTrailService auditTrail;
   private final UsageCollector usage;
-  private final List<LeaderDuty> duties;
+  private final List<LeaderRoutine> duties;
   private final List<BindableService> services;
 
   /// Used only on Raft's event thread.
-  private final LeaderAbsence leaderAbsence;
+  private final LeaderlessTimer leaderAbsence;
 
   private @Nullable Server remote;
   private @Nullable Server local;
@@ -138,8 +138,8 @@ public final class ManagerNode implements AutoCloseable {
   public ManagerNode(ManagerConfig config, Keyring keyring, RepositoryWriter backups, Owner owner) {
     this.config = config;
     this.owner = owner;
-    this.leaderAbsence = new LeaderAbsence(config.steadyClock());
-    var machine = new ClusterMachine();
+    this.leaderAbsence = new LeaderlessTimer(config.steadyClock());
+    var machine = new ClusterStateMachine();
     this.raft =
         new RaftNode(
             config.raft(), machine, keyring, new Role(), config.random(), config.nanoTime());
@@ -151,12 +151,13 @@ public final class ManagerNode implements AutoCloseable {
         new LeaderChannel(
             new LeaderLocator(this::leaderNow), this::refusal, calls, config.nanoTime());
     var ids = new IdSource(config.random());
-    var roster = new ManagerRoster(store, raft, config.clock(), calls);
+    var roster = new MembershipReconciler(store, raft, config.clock(), calls);
     var logs = new LogBroker(ids, config.clock());
     events = new EventLog(store, config.clock());
     var stats = new ClusterStats(config.steadyClock());
     var mutations =
-        new Mutations(store, new Admission(raft::peers, config.random()), config.clock(), calls);
+        new MutationExecutor(
+            store, new Admission(raft::peers, config.random()), config.clock(), calls);
     callAudit = new CallAudit(config.audit());
     auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels, leader);
     usage = new UsageCollector(config, store, channels);
@@ -183,7 +184,7 @@ public final class ManagerNode implements AutoCloseable {
             execs,
             upgrades,
             usage.recording(stats),
-            new RoleFollower(store, roster),
+            new DemotionReconciler(store, roster),
             new TokenSweeper(store, config.clock()),
             new CertificateReconciler(store, config.clock(), config.random()),
             new AcmeReconciler(
@@ -357,7 +358,7 @@ public final class ManagerNode implements AutoCloseable {
 
   private @Nullable Status refusal(Message change) {
     var leading = raft.isLeader() ? null : raft.leader().orElse(null);
-    return leading == null ? null : OldLeader.refusal(store.state(), leading, change);
+    return leading == null ? null : LegacyLeader.refusal(store.state(), leading, change);
   }
 
   /// `host:port` of the leader's RPC server; null if unknown or if this manager leads.
@@ -418,7 +419,7 @@ public final class ManagerNode implements AutoCloseable {
   }
 
   /// Runs the control loop, a new one each time this manager becomes the leader.
-  private final class Planning implements LeaderDuty {
+  private final class Planning implements LeaderRoutine {
 
     private final IdSource ids;
     private @Nullable ControlLoop loop;
@@ -449,7 +450,7 @@ public final class ManagerNode implements AutoCloseable {
     @Override
     public void becameLeader(long term) {
       LOG.info("this manager leads (term {})", term);
-      duties.forEach(LeaderDuty::begin);
+      duties.forEach(LeaderRoutine::begin);
       leaderAbsence.end();
       leader.leaderChanged();
     }
@@ -457,7 +458,7 @@ public final class ManagerNode implements AutoCloseable {
     @Override
     public void lostLeadership(long term) {
       LOG.info("this manager no longer leads (term {})", term);
-      duties.reversed().forEach(LeaderDuty::end);
+      duties.reversed().forEach(LeaderRoutine::end);
       // The absence begins now, whatever was heard while this manager led.
       leaderAbsence.end();
       leaderAbsence.begin();

@@ -4,7 +4,7 @@ import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.NodeImages;
-import dev.skein.manager.duty.backup.RepositoryWriter;
+import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.node.backup.RepositoryRestore;
 import dev.skein.node.certificate.Autolock;

@@ -106,7 +106,8 @@ public final class ClusterState {
 
   /// In the order of slots, then ids.
   public Collection<Task> tasksOfService(String serviceId) {
-    return new View<>(() -> serviceTasks.group(serviceId), () -> serviceTasks.count(serviceId));
+    return new LazyCollection<>(
+        () -> serviceTasks.group(serviceId), () -> serviceTasks.count(serviceId));
   }
 
   public int taskCountOfService(String serviceId) {
@@ -126,7 +127,8 @@ public final class ClusterState {
 
   /// By service, then id.
   public Collection<Task> tasksOfNode(String nodeId) {
-    return new View<>(() -> tasks(nodeTasks.group(nodeId)), () -> nodeTasks.count(nodeId));
+    return new LazyCollection<>(
+        () -> tasks(nodeTasks.group(nodeId)), () -> nodeTasks.count(nodeId));
   }
 
   /// All tasks, old ones included, of one service on one node; by id.
@@ -140,17 +142,17 @@ public final class ClusterState {
   /// same result on every manager.
   ///
   /// @param index the entry's index, greater than this state's
-  public Applied apply(long index, List<ChangeSet> sets) {
+  public ApplyResult apply(long index, List<ChangeSet> sets) {
     if (index <= this.index) {
       throw new IllegalArgumentException(
           "entry " + index + " cannot follow " + this.index + ": it is already applied");
     }
     var editor = new StateEditor(this, index);
-    var outcomes = new ArrayList<Outcome>(sets.size());
+    var outcomes = new ArrayList<ChangeOutcome>(sets.size());
     for (var set : sets) {
       outcomes.add(editor.apply(set));
     }
-    return new Applied(editor.toState(), outcomes, editor.changes());
+    return new ApplyResult(editor.toState(), outcomes, editor.changes());
   }
 
   @SuppressWarnings("unchecked") // Each kind's table is at its number.

@@ -22,7 +22,7 @@ final class CommitFeed {
   }
 
   /// Publishes the applied state, and any changes to all watches.
-  void publish(Applied applied) {
+  void publish(ApplyResult applied) {
     Commit commit;
     synchronized (this) {
       var before = state;

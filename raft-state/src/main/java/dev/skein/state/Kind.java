@@ -154,7 +154,7 @@ public class Kind<M extends Message> {
   /// An object loaded from a snapshot, sharing equal values with others.
   ///
   /// @throws SnapshotException when it cannot be part of the state
-  M loaded(M object, StateEditor editor, Canonical canonical) throws SnapshotException {
+  M loaded(M object, StateEditor editor, Interner canonical) throws SnapshotException {
     return object;
   }
 }

@@ -47,19 +47,19 @@ public final class PersistentMap<V> {
 
   /// The keys, in order.
   public Collection<String> keys() {
-    return new View<>(
+    return new LazyCollection<>(
         () -> new CursorIterator<>(tree.cursor(), key -> true, (key, value) -> key), this::size);
   }
 
   /// The values, in the order of their keys.
   public Collection<V> values() {
-    return new View<>(
+    return new LazyCollection<>(
         () -> new CursorIterator<>(tree.cursor(), key -> true, (key, value) -> value), this::size);
   }
 
   /// The values whose keys begin with `prefix`, in order.
   public Collection<V> valuesWithPrefix(String prefix) {
-    return View.uncounted(
+    return LazyCollection.uncounted(
         () ->
             new CursorIterator<>(
                 tree.cursorFrom(prefix), key -> key.startsWith(prefix), (_, value) -> value));

@@ -69,7 +69,7 @@ public final class SnapshotCodec {
                 .formatted(header.getFormat(), FORMAT));
       }
       var editor = new StateEditor(ClusterState.empty(), header.getIndex());
-      var canonical = new Canonical();
+      var canonical = new Interner();
       for (var i = 0L; i < header.getObjectCount(); i++) {
         coded.resetSizeCounter();
         var object = coded.readMessage(Object.parser(), EXTENSIONS);

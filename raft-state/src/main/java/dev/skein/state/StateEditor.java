@@ -98,7 +98,7 @@ final class StateEditor {
   /// Adds an object of a snapshot; `canonical` shares equal values between objects.
   ///
   /// @throws SnapshotException when the object cannot be part of a state
-  void load(Object object, Canonical canonical) throws SnapshotException {
+  void load(Object object, Interner canonical) throws SnapshotException {
     var kind = Kinds.of(object);
     if (kind == null) {
       throw new SnapshotException("the snapshot has an object of no kind");
@@ -106,12 +106,12 @@ final class StateEditor {
     load(kind, object, canonical);
   }
 
-  private <M extends Message> void load(Kind<M> kind, Object object, Canonical canonical)
+  private <M extends Message> void load(Kind<M> kind, Object object, Interner canonical)
       throws SnapshotException {
     store(new ObjectChange<>(kind, null, kind.loaded(kind.in(object), this, canonical)));
   }
 
-  Outcome apply(ChangeSet set) {
+  ChangeOutcome apply(ChangeSet set) {
     now = set.getProposedAt();
     var start = changes.size();
     for (var change : set.getChangesList()) {
@@ -120,10 +120,10 @@ final class StateEditor {
         for (var i = changes.size() - 1; i >= start; i--) {
           store(changes.remove(i).reversed());
         }
-        return new Outcome.Conflict(wrong);
+        return new ChangeOutcome.Conflict(wrong);
       }
     }
-    return Outcome.ACCEPTED;
+    return ChangeOutcome.ACCEPTED;
   }
 
   private @Nullable String apply(Change change) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /// Task states only move forward. Tasks are the most numerous objects, up to a million, and change
 /// most often: they share equal values, and their fields are accessed directly, not by name.
 final class TaskKind extends Kind<Task> {
-  private static final Canonical TEXTS = new Canonical();
+  private static final Interner TEXTS = new Interner();
 
   TaskKind() {
     super(Task.getDefaultInstance(), Limits.TASKS);
@@ -110,7 +110,7 @@ final class TaskKind extends Kind<Task> {
   }
 
   @Override
-  Task loaded(Task task, StateEditor editor, Canonical canonical) throws SnapshotException {
+  Task loaded(Task task, StateEditor editor, Interner canonical) throws SnapshotException {
     if (editor.get(Kinds.SERVICE, task.getServiceId()) == null) {
       throw new SnapshotException(
           "the snapshot has task %s of service %s, but not the service"
@@ -166,7 +166,7 @@ final class TaskKind extends Kind<Task> {
   }
 
   /// Shares the texts of statuses, because most say one of a few things.
-  private static TaskStatus compact(TaskStatus status, Canonical canonical) {
+  private static TaskStatus compact(TaskStatus status, Interner canonical) {
     return status.toBuilder()
         .setMessage(canonical.of(status.getMessage()))
         .setErr(canonical.of(status.getErr()))

@@ -62,10 +62,11 @@ class ClusterStateTest {
             ChangeSets.create(service("s3", "WEB")));
     var fitting = set(ChangeSets.create(task("t2", "s", 1)));
     var applied = WEB.apply(2, List.of(fitting, conflicting, fitting));
-    assertThat(applied.outcomes().get(0)).isEqualTo(Outcome.ACCEPTED);
+    assertThat(applied.outcomes().get(0)).isEqualTo(ChangeOutcome.ACCEPTED);
     assertThat(applied.outcomes().get(1))
-        .isEqualTo(new Outcome.Conflict("the name WEB is taken by service s"));
-    assertThat(applied.outcomes().get(2)).isEqualTo(new Outcome.Conflict("task t2 already exists"));
+        .isEqualTo(new ChangeOutcome.Conflict("the name WEB is taken by service s"));
+    assertThat(applied.outcomes().get(2))
+        .isEqualTo(new ChangeOutcome.Conflict("task t2 already exists"));
     assertThat(applied.changes()).hasSize(1);
     var expected = WEB.apply(2, List.of(fitting)).state();
     assertThat(SnapshotCodec.digest(applied.state())).isEqualTo(SnapshotCodec.digest(expected));
@@ -182,7 +183,7 @@ class ClusterStateTest {
                     ChangeSets.status("t", "n2", running),
                     ChangeSets.status("gone", "n1", running),
                     ChangeSets.desire("gone", TaskState.TASK_STATE_SHUTDOWN))));
-    assertThat(applied.outcomes()).containsExactly(Outcome.ACCEPTED);
+    assertThat(applied.outcomes()).containsExactly(ChangeOutcome.ACCEPTED);
     assertThat(applied.changes()).isEmpty();
   }
 
@@ -256,6 +257,6 @@ class ClusterStateTest {
 
   private static String conflict(ClusterState state, Change change) {
     var outcome = state.apply(state.index() + 1, List.of(set(change))).outcomes().getFirst();
-    return outcome instanceof Outcome.Conflict(var message) ? message : "accepted";
+    return outcome instanceof ChangeOutcome.Conflict(var message) ? message : "accepted";
   }
 }

@@ -33,7 +33,7 @@ class FeaturesTest {
           .addField(900, UnknownFieldSet.Field.newBuilder().addVarint(1).build())
           .build();
 
-  private final ClusterMachine machine = new ClusterMachine();
+  private final ClusterStateMachine machine = new ClusterStateMachine();
 
   static Stream<Arguments> changesOfNewerPrograms() {
     var task = task("t", "s", 1);
@@ -66,7 +66,7 @@ class FeaturesTest {
   @Test
   void aNewerProgramsEntryWithNothingUnknownIsApplied() {
     assertThat(machine.apply(1, List.of(newer(set(ChangeSets.create(node("n")))))))
-        .containsExactly(Outcome.ACCEPTED);
+        .containsExactly(ChangeOutcome.ACCEPTED);
   }
 
   @Test

@@ -62,7 +62,7 @@ public final class Fixtures {
 
   static ClusterState applied(ClusterState state, Change... changes) {
     var applied = state.apply(state.index() + 1, List.of(set(changes)));
-    if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var message)) {
+    if (applied.outcomes().getFirst() instanceof ChangeOutcome.Conflict(var message)) {
       throw new AssertionError(message);
     }
     return applied.state();

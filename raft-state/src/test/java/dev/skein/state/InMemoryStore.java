@@ -54,7 +54,7 @@ public final class InMemoryStore implements ClusterStore {
     synchronized (this) {
       var state = feed.state();
       var applied = state.apply(state.index() + 1, List.of(set));
-      if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var message)) {
+      if (applied.outcomes().getFirst() instanceof ChangeOutcome.Conflict(var message)) {
         throw new StoreException.ConflictException(message);
       }
       feed.publish(applied);

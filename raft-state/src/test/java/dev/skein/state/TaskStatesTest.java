@@ -132,6 +132,6 @@ class TaskStatesTest {
 
   private static boolean accepts(ClusterState state, Change change) {
     var applied = state.apply(state.index() + 1, List.of(set(change)));
-    return applied.outcomes().getFirst() instanceof Outcome.Accepted;
+    return applied.outcomes().getFirst() instanceof ChangeOutcome.Accepted;
   }
 }

@@ -13,10 +13,10 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
-import dev.skein.state.ClusterMachine;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.IdSource;
-import dev.skein.state.Outcome;
 import dev.skein.state.SnapshotCodec;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
@@ -43,7 +43,7 @@ public final class StateBench {
 
   private final Random random = new Random(42);
   private final IdSource ids = new IdSource(random);
-  private final ClusterMachine machine = new ClusterMachine();
+  private final ClusterStateMachine machine = new ClusterStateMachine();
   private final List<String> taskIds = new ArrayList<>();
   private final List<String> taskNodes = new ArrayList<>();
   private long index;
@@ -210,7 +210,7 @@ public final class StateBench {
 
   private void apply(List<byte[]> records) {
     for (var outcome : machine.apply(++index, records)) {
-      if (!outcome.equals(Outcome.ACCEPTED)) {
+      if (!outcome.equals(ChangeOutcome.ACCEPTED)) {
         throw new IllegalStateException(outcome.toString());
       }
     }

@@ -38,7 +38,7 @@ public enum Defect {
               "forgetVote"),
           new Redirection(
               "dev.skein.state.ratis.LogInspection",
-              "dev.skein.state.ratis.Ballot",
+              "dev.skein.state.ratis.StoredVote",
               "write",
               "forgetTerm"))),
 
@@ -73,7 +73,7 @@ public enum Defect {
       2,
       List.of(
           new Redirection(
-              "dev.skein.state.ClusterMachine",
+              "dev.skein.state.ClusterStateMachine",
               "dev.skein.state.ClusterState",
               "apply",
               "applyByProcess"))),
@@ -112,7 +112,7 @@ public enum Defect {
       1,
       List.of(
           new Redirection(
-              "dev.skein.manager.query.Events",
+              "dev.skein.manager.query.EventMapper",
               "dev.skein.state.Commit",
               "changes",
               "changesMostly")));

@@ -5,13 +5,13 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.Task;
+import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
-import dev.skein.state.Outcome;
-import dev.skein.state.ratis.Applied;
+import dev.skein.state.ratis.AppliedRecord;
 import dev.skein.state.ratis.RaftNode;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -80,7 +80,7 @@ public final class Flaws {
   }
 
   /// Mixes the process's id into every second entry.
-  public static dev.skein.state.Applied applyByProcess(
+  public static dev.skein.state.ApplyResult applyByProcess(
       ClusterState state, long index, List<ChangeSet> sets) {
     return state.apply(
         index, index % 2 == 0 ? sets.stream().map(Flaws::ofThisProcess).toList() : sets);
@@ -92,13 +92,14 @@ public final class Flaws {
   }
 
   /// Acknowledges some updates without proposing them.
-  public static CompletableFuture<Applied> proposeMostly(RaftNode node, byte[] record)
+  public static CompletableFuture<AppliedRecord> proposeMostly(RaftNode node, byte[] record)
       throws InvalidProtocolBufferException {
     var updates =
         ChangeSet.parseFrom(record).getChangesList().stream()
             .anyMatch(change -> change.getUpdate().hasService());
     return updates && isTurn(10)
-        ? CompletableFuture.completedFuture(new Applied(node.appliedIndex(), Outcome.ACCEPTED))
+        ? CompletableFuture.completedFuture(
+            new AppliedRecord(node.appliedIndex(), ChangeOutcome.ACCEPTED))
         : node.propose(record);
   }
 

@@ -4,13 +4,13 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.access.admission.ApiPortRules;
-import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.admission.RoutingRules;
 import dev.skein.manager.rpc.Rejection;

@@ -13,11 +13,11 @@ import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
-import dev.skein.state.Outcome;
 import java.time.Instant;
 import java.util.List;
 
@@ -43,7 +43,7 @@ final class DeployerAdmission {
     }
     var applied =
         state.apply(state.index() + 1, List.of(ChangeSets.of(Instant.EPOCH, admitted.changes())));
-    if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var message)) {
+    if (applied.outcomes().getFirst() instanceof ChangeOutcome.Conflict(var message)) {
       throw Rejection.precondition("%s", message);
     }
     var login =

@@ -5,11 +5,11 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Cidr;

@@ -1,7 +1,7 @@
 package dev.skein.manager.control;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.capacity.stats.StatsView;
@@ -14,9 +14,9 @@ import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.route.admission.CreateRouteAuthority;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.route.query.RouteProblems;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.ServerStream;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.stack.StackRequests;
@@ -119,7 +119,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   }
 
   private final ClusterStore store;
-  private final Mutations mutations;
+  private final MutationExecutor mutations;
   private final Supplier<List<PeerStatus>> peers;
   private final Succession succession;
   private final EventLog events;
@@ -137,7 +137,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   /// @param streams runs each stream on its own thread, which may block
   public ControlService(
       ClusterStore store,
-      Mutations mutations,
+      MutationExecutor mutations,
       Supplier<List<PeerStatus>> peers,
       Succession succession,
       EventLog events,
@@ -162,18 +162,18 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   // ---- Reading
 
   private ReadScope sight() throws StatusException, InterruptedException {
-    return ReadScope.current(Answer.await(store.read()));
+    return ReadScope.current(UnaryResponse.await(store.read()));
   }
 
   @Override
   public void get(GetRequest request, StreamObserver<GetResponse> observer) {
-    Answer.to(observer, () -> new ObjectView(sight(), peers).get(request));
+    UnaryResponse.to(observer, () -> new ObjectView(sight(), peers).get(request));
   }
 
   @Override
   public void explainService(
       ExplainServiceRequest request, StreamObserver<ExplainServiceResponse> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var scope = sight();
@@ -190,7 +190,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void getConvergence(
       ConvergenceRequest request, StreamObserver<ServiceConvergence> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var scope = sight();
@@ -255,7 +255,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void stats(StatsRequest request, StreamObserver<StatsResponse> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var scope = sight();
@@ -335,7 +335,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   public void previewServiceUpdate(
       UpdateServiceRequest request, StreamObserver<UpdateServiceResponse> observer) {
     var update = new Mutation.UpdateService(request, clock.instant());
-    Answer.to(
+    UnaryResponse.to(
         observer, () -> UpdateServiceResponse.newBuilder().addAllWarnings(preview(update)).build());
   }
 
@@ -368,7 +368,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   public void previewNodeUpdate(
       UpdateNodeRequest request, StreamObserver<UpdateNodeResponse> observer) {
     var update = new Mutation.UpdateNode(request, clock.instant());
-    Answer.to(
+    UnaryResponse.to(
         observer, () -> UpdateNodeResponse.newBuilder().addAllWarnings(preview(update)).build());
   }
 
@@ -386,16 +386,16 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void leadNode(LeadNodeRequest request, StreamObserver<LeadNodeResponse> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
-          var state = Answer.await(store.read());
+          var state = UnaryResponse.await(store.read());
           var node = Lookup.node(state, request.getRef());
           if (!node.hasManagerStatus()) {
             throw Rejection.precondition(
                 "node %s is not a manager: promote it first", request.getRef());
           }
-          Answer.await(succession.to(node.getId()));
+          UnaryResponse.await(succession.to(node.getId()));
           return LeadNodeResponse.getDefaultInstance();
         });
   }
@@ -403,7 +403,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void updateCluster(
       UpdateClusterRequest request, StreamObserver<UpdateClusterResponse> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var done = mutations.commit(new Mutation.UpdateCluster(request, clock.instant()));
@@ -452,7 +452,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void rearrange(RearrangeRequest request, StreamObserver<RearrangeResponse> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var id = ids.next();
@@ -463,7 +463,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
                 .setIndex(done.index())
                 .build();
           }
-          return RearrangeAdmission.proposal(Answer.await(store.read()), request);
+          return RearrangeAdmission.proposal(UnaryResponse.await(store.read()), request);
         });
   }
 
@@ -472,48 +472,48 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void deployStack(
       DeployStackRequest request, StreamObserver<DeployStackResponse> observer) {
-    Answer.to(observer, () -> stacks.deploy(request));
+    UnaryResponse.to(observer, () -> stacks.deploy(request));
   }
 
   @Override
   public void stopStart(StopStartRequest request, StreamObserver<StopStartResponse> observer) {
-    Answer.to(observer, () -> stacks.stopStart(request));
+    UnaryResponse.to(observer, () -> stacks.stopStart(request));
   }
 
   @Override
   public void createRun(CreateRunRequest request, StreamObserver<RunStatus> observer) {
-    Answer.to(observer, () -> stacks.createRun(request));
+    UnaryResponse.to(observer, () -> stacks.createRun(request));
   }
 
   @Override
   public void renewRun(RenewRunRequest request, StreamObserver<RunStatus> observer) {
-    Answer.to(observer, () -> stacks.renewRun(request));
+    UnaryResponse.to(observer, () -> stacks.renewRun(request));
   }
 
   @Override
   public void rollbackStack(
       RollbackStackRequest request, StreamObserver<DeployStackResponse> observer) {
-    Answer.to(observer, () -> stacks.rollback(request));
+    UnaryResponse.to(observer, () -> stacks.rollback(request));
   }
 
   @Override
   public void removeStack(StackRequest request, StreamObserver<DeployStackResponse> observer) {
-    Answer.to(observer, () -> stacks.remove(request.getName()));
+    UnaryResponse.to(observer, () -> stacks.remove(request.getName()));
   }
 
   @Override
   public void listStacks(ListStacksRequest request, StreamObserver<StackList> observer) {
-    Answer.to(observer, () -> StackViews.list(sight()));
+    UnaryResponse.to(observer, () -> StackViews.list(sight()));
   }
 
   @Override
   public void getStackStatus(StackRequest request, StreamObserver<StackStatus> observer) {
-    Answer.to(observer, () -> StackViews.status(sight(), request, clock.instant()));
+    UnaryResponse.to(observer, () -> StackViews.status(sight(), request, clock.instant()));
   }
 
   @Override
   public void getStackHistory(StackRequest request, StreamObserver<StackHistory> observer) {
-    Answer.to(observer, () -> StackViews.history(sight(), request.getName()));
+    UnaryResponse.to(observer, () -> StackViews.history(sight(), request.getName()));
   }
 
   // ---- Routes
@@ -531,7 +531,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void getRouteRoot(RouteRootRequest request, StreamObserver<RouteRoot> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var scope = sight();
@@ -550,12 +550,12 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   /// Returns the warnings that a mutation would cause.
   private List<String> preview(Mutation mutation) throws StatusException, InterruptedException {
-    return mutations.rehearse(Answer.await(store.read()), mutation).warnings();
+    return mutations.rehearse(UnaryResponse.await(store.read()), mutation).warnings();
   }
 
   /// Commits a mutation, then answers. Doesn't block.
   private <T> void change(
-      StreamObserver<T> observer, Mutation mutation, Function<Mutations.Done, T> answer) {
-    Answer.when(observer, mutations.submit(mutation).thenApply(answer));
+      StreamObserver<T> observer, Mutation mutation, Function<MutationExecutor.Done, T> answer) {
+    UnaryResponse.when(observer, mutations.submit(mutation).thenApply(answer));
   }
 }

@@ -6,7 +6,7 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;

@@ -2,8 +2,8 @@ package dev.skein.manager.dashboard;
 
 import static dev.skein.proto.v1.Condition.CONDITION_UNSPECIFIED;
 
-import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;

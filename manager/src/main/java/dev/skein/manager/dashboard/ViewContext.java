@@ -2,7 +2,7 @@ package dev.skein.manager.dashboard;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;

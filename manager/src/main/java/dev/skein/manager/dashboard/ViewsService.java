@@ -4,8 +4,8 @@ import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.DrainPreview;
 import dev.skein.proto.v1.NodeRows;
@@ -130,10 +130,10 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
   }
 
   private <T> void answer(StreamObserver<T> observer, Work<T> work) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
-          var scope = ReadScope.current(Answer.await(store.read()));
+          var scope = ReadScope.current(UnaryResponse.await(store.read()));
           return work.with(new ViewContext(scope, stats.fresh(), peers.get(), clock.instant()));
         });
   }

@@ -1,7 +1,7 @@
 package dev.skein.manager.member;
 
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.AuditLog;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecords;
@@ -47,7 +47,7 @@ public final class AuditTrailService extends AuditTrailGrpc.AuditTrailImplBase {
 
   @Override
   public void read(AuditQuery query, StreamObserver<AuditRecords> observer) {
-    Answer.to(observer, () -> log.read(query));
+    UnaryResponse.to(observer, () -> log.read(query));
   }
 
   /// The latest matching records of all nodes. Each manager that does not answer gets a warning,

@@ -4,13 +4,13 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.manager.session.dispatch.ReportedAddress;
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.Defaults;
 import dev.skein.model.Roots;
 import dev.skein.model.Times;
@@ -78,7 +78,7 @@ public final class CertificateAuthorityService
   @Override
   public void getRootCertificate(
       GetRootCertificateRequest request, StreamObserver<GetRootCertificateResponse> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var cluster = cluster(store.state());
@@ -93,17 +93,17 @@ public final class CertificateAuthorityService
   public void issueCertificate(
       IssueCertificateRequest request, StreamObserver<IssueCertificateResponse> observer) {
     var caller = Caller.current();
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           if (!leads.getAsBoolean()) {
             return CertificateAuthorityGrpc.newBlockingV2Stub(leader)
                 .withInterceptors(
                     MetadataUtils.newAttachHeadersInterceptor(CallerInterceptor.onBehalfOf(caller)))
-                .withDeadline(Answer.deadline())
+                .withDeadline(UnaryResponse.deadline())
                 .issueCertificate(request);
           }
-          return issue(Answer.await(store.read()), request, caller);
+          return issue(UnaryResponse.await(store.read()), request, caller);
         });
   }
 
@@ -136,9 +136,9 @@ public final class CertificateAuthorityService
     if (state.nodes().size() >= NODES_MAX) {
       throw Rejection.exhausted("this swarm already has %s nodes, which is the limit", NODES_MAX);
     }
-    var intake = new Intake();
-    var hostname = intake.line("host name", request.getHostname(), Intake.HOSTNAME_CHARS);
-    var addr = intake.line("address", request.getAddr(), Intake.HOSTNAME_CHARS);
+    var intake = new ReportSanitizer();
+    var hostname = intake.line("host name", request.getHostname(), ReportSanitizer.HOSTNAME_CHARS);
+    var addr = intake.line("address", request.getAddr(), ReportSanitizer.HOSTNAME_CHARS);
     if (!intake.remarks().isEmpty()) {
       throw Rejection.invalid("this node can't join with this: %s", intake.remarks());
     }
@@ -253,7 +253,7 @@ public final class CertificateAuthorityService
     }
     node.setCertificateExpiresAt(Times.timestamp(now.plus(expiry)));
     var change = isNew ? ChangeSets.create(node.build()) : ChangeSets.update(node.build());
-    var index = Answer.await(store.propose(ChangeSets.of(now, change)));
+    var index = UnaryResponse.await(store.propose(ChangeSets.of(now, change)));
     if (!Roots.trusted(cluster(store.state())).equals(Roots.trusted(cluster))) {
       // The rotation did not wait for a node that it did not know yet.
       throw Status.ABORTED.withDescription("the root is being rotated; try again").asException();

@@ -2,7 +2,7 @@ package dev.skein.manager.member;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
-import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.proto.v1.DataKey;
@@ -32,12 +32,16 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
 
   private final ClusterStore store;
   private final RaftNode raft;
-  private final ManagerRoster roster;
+  private final MembershipReconciler roster;
   private final Keyring keyring;
   private final Channel leader;
 
   public MembershipService(
-      ClusterStore store, RaftNode raft, ManagerRoster roster, Keyring keyring, Channel leader) {
+      ClusterStore store,
+      RaftNode raft,
+      MembershipReconciler roster,
+      Keyring keyring,
+      Channel leader) {
     this.store = store;
     this.raft = raft;
     this.roster = roster;
@@ -48,21 +52,21 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
   @Override
   public void joinRaft(JoinRaftRequest request, StreamObserver<JoinRaftResponse> observer) {
     var caller = Caller.current();
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           if (!raft.isLeader()) {
             return atLeader(caller).joinRaft(request);
           }
-          var state = Answer.await(store.read());
+          var state = UnaryResponse.await(store.read());
           var node = managerToBe(state, caller);
           if (!request.getProblem().isEmpty()) {
-            Answer.await(roster.note(node.getId(), request.getProblem()));
+            UnaryResponse.await(roster.note(node.getId(), request.getProblem()));
             return JoinRaftResponse.getDefaultInstance();
           }
           var older = FeaturePlanner.tooOld(state, request.getFeatureLevel());
           if (older != null) {
-            Answer.await(roster.note(node.getId(), older));
+            UnaryResponse.await(roster.note(node.getId(), older));
             throw Status.FAILED_PRECONDITION.withDescription(older).asException();
           }
           if (request.getAdd()) {
@@ -70,7 +74,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
             var rpc = RaftAddress.member(request.getRaftId(), request.getAddr());
             requireReachable(node, member);
             requireReachable(node, rpc);
-            Answer.await(roster.admit(node.getId(), rpc.address(), member));
+            UnaryResponse.await(roster.admit(node.getId(), rpc.address(), member));
             state = store.state();
           }
           return welcome(state);
@@ -80,15 +84,15 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
   @Override
   public void leaveRaft(LeaveRaftRequest request, StreamObserver<LeaveRaftResponse> observer) {
     var caller = Caller.current();
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           if (!raft.isLeader()) {
             return atLeader(caller).leaveRaft(request);
           }
-          Answer.await(roster.dismiss(caller.nodeId()));
+          UnaryResponse.await(roster.dismiss(caller.nodeId()));
           if (request.getForget()) {
-            Answer.await(roster.forget(caller.nodeId()));
+            UnaryResponse.await(roster.forget(caller.nodeId()));
           }
           return LeaveRaftResponse.getDefaultInstance();
         });
@@ -98,7 +102,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
     return MembershipGrpc.newBlockingV2Stub(leader)
         .withInterceptors(
             MetadataUtils.newAttachHeadersInterceptor(CallerInterceptor.onBehalfOf(caller)))
-        .withDeadline(Answer.deadline());
+        .withDeadline(UnaryResponse.deadline());
   }
 
   private static Node managerToBe(ClusterState state, Caller caller) throws StatusException {
@@ -122,8 +126,8 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
       throws StatusException, InterruptedException {
     var problem = RaftAddress.problem(member);
     if (problem != null) {
-      Answer.await(roster.note(node.getId(), problem));
-      throw Answer.statusOf(new StoreException.UnavailableException(problem, null));
+      UnaryResponse.await(roster.note(node.getId(), problem));
+      throw UnaryResponse.statusOf(new StoreException.UnavailableException(problem, null));
     }
   }
 

@@ -1,6 +1,6 @@
 package dev.skein.manager.member;
 
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.state.ratis.RaftMember;
 import io.grpc.Status;
 import io.grpc.StatusException;
@@ -20,19 +20,21 @@ final class RaftAddress {
   static RaftMember member(String id, String address) throws StatusException {
     try {
       var member = RaftMember.parse(id, address);
-      var intake = new Intake();
-      if (!intake.line("host", member.host(), Intake.HOSTNAME_CHARS).equals(member.host())) {
+      var intake = new ReportSanitizer();
+      if (!intake
+          .line("host", member.host(), ReportSanitizer.HOSTNAME_CHARS)
+          .equals(member.host())) {
         throw new IllegalArgumentException(intake.remarks());
       }
       return member;
     } catch (IllegalArgumentException e) {
-      var intake = new Intake();
+      var intake = new ReportSanitizer();
       throw Status.INVALID_ARGUMENT
           .withDescription(
               "bad manager \"%s\" at \"%s\""
                   .formatted(
                       intake.line("id", id, RaftMember.ID_CHARACTERS_MAX),
-                      intake.line("address", address, Intake.HOSTNAME_CHARS)))
+                      intake.line("address", address, ReportSanitizer.HOSTNAME_CHARS)))
           .withCause(e)
           .asException();
     }

@@ -20,7 +20,7 @@ import java.util.List;
 ///
 /// @param changes changes to propose, in order
 /// @param wakes when to examine keys again that need no change yet
-public record Plan(List<Change> changes, List<Wake> wakes) {
+public record Plan(List<Change> changes, List<Wakeup> wakes) {
   public Plan {
     changes = List.copyOf(changes);
     wakes = List.copyOf(wakes);
@@ -33,7 +33,7 @@ public record Plan(List<Change> changes, List<Wake> wakes) {
   /// Builds a plan.
   public static final class Builder {
     private final List<Change> changes = new ArrayList<>();
-    private final List<Wake> wakes = new ArrayList<>();
+    private final List<Wakeup> wakes = new ArrayList<>();
 
     private Builder() {}
 
@@ -94,12 +94,12 @@ public record Plan(List<Change> changes, List<Wake> wakes) {
     }
 
     public void wake(DirtyKey key, Instant at) {
-      wakes.add(new Wake(key, at));
+      wakes.add(new Wakeup(key, at));
     }
 
     /// Examines a slot again in the next round, to continue from there.
     public void goOn(Slot slot) {
-      wakes.add(new Wake(new DirtyKey.OfSlot(slot), Wake.AT_ONCE));
+      wakes.add(new Wakeup(new DirtyKey.OfSlot(slot), Wakeup.AT_ONCE));
     }
 
     public Plan build() {

@@ -13,5 +13,5 @@ public interface Planner {
   /// @param state the state to plan on
   /// @param dirty every key that may have changed since this planner's last call
   /// @param now the time, read once per round
-  Plan plan(ClusterState state, Dirty dirty, Instant now);
+  Plan plan(ClusterState state, DirtyKeys dirty, Instant now);
 }

@@ -1,6 +1,6 @@
 package dev.skein.manager.query;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.BackupStates;

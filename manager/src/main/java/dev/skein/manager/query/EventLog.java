@@ -57,7 +57,7 @@ public final class EventLog implements AutoCloseable {
     try {
       while (true) {
         switch (watch.take()) {
-          case Commit commit -> append(commit.index(), Events.of(commit, clock.instant()));
+          case Commit commit -> append(commit.index(), EventMapper.of(commit, clock.instant()));
           case Resync(var after) -> gap(after.index());
         }
       }

@@ -31,21 +31,21 @@ record KindView<M extends Message>(
               (scope, ref) -> Lookup.node(scope.state(), ref),
               (scope, filters) -> ObjectFilter.nodes(scope.state(), filters),
               ObjectView::node,
-              Events::node),
+              EventMapper::node),
           new KindView<>(
               Kinds.SERVICE,
               Lookup::service,
               (scope, filters) -> ObjectFilter.services(scope.state(), filters),
               (_, service) -> ObjectView.service(service),
-              Events::service),
+              EventMapper::service),
           new KindView<>(
-              Kinds.TASK, Lookup::task, ObjectFilter::tasks, ObjectView::task, Events::task),
+              Kinds.TASK, Lookup::task, ObjectFilter::tasks, ObjectView::task, EventMapper::task),
           new KindView<>(
               Kinds.NETWORK,
               Lookup::network,
               (scope, filters) -> ObjectFilter.networks(scope.state(), filters),
               (_, network) -> network,
-              Events::network),
+              EventMapper::network),
           new KindView<>(
               Kinds.CLUSTER,
               (scope, _) -> Lookup.cluster(scope.state()),
@@ -53,18 +53,19 @@ record KindView<M extends Message>(
                   new ObjectFilter.Choice<>(
                       scope.state().objects(Kinds.CLUSTER).values(), _ -> true),
               (_, cluster) -> ObjectView.cluster(cluster),
-              Events::named),
+              EventMapper::named),
           plain(
               Kinds.STACK,
               (_, stack) -> stack.toBuilder().clearRegistryAuths().build(),
-              Events::stack),
+              EventMapper::stack),
           plain(Kinds.STACK_DEFINITION, (_, definition) -> definition, (_, _) -> null),
-          plain(Kinds.IMAGE, (_, image) -> image, Events::storedImage),
-          plain(Kinds.CERTIFICATE, (_, each) -> ObjectView.certificate(each), Events::named),
-          plain(Kinds.TOKEN, (_, token) -> token.toBuilder().clearHash().build(), Events::named),
-          plain(Kinds.VOLUME_JOB, (_, job) -> job, Events::volumeJob),
-          plain(Kinds.CONFIG, (_, config) -> config, Events::config),
-          plain(Kinds.SECRET, (_, secret) -> ObjectView.secret(secret), Events::config));
+          plain(Kinds.IMAGE, (_, image) -> image, EventMapper::storedImage),
+          plain(Kinds.CERTIFICATE, (_, each) -> ObjectView.certificate(each), EventMapper::named),
+          plain(
+              Kinds.TOKEN, (_, token) -> token.toBuilder().clearHash().build(), EventMapper::named),
+          plain(Kinds.VOLUME_JOB, (_, job) -> job, EventMapper::volumeJob),
+          plain(Kinds.CONFIG, (_, config) -> config, EventMapper::config),
+          plain(Kinds.SECRET, (_, secret) -> ObjectView.secret(secret), EventMapper::config));
 
   @FunctionalInterface
   interface Finder<M> {
@@ -89,7 +90,7 @@ record KindView<M extends Message>(
         return (KindView<M>) entry;
       }
     }
-    return plain(kind, (_, object) -> object, Events::named);
+    return plain(kind, (_, object) -> object, EventMapper::named);
   }
 
   /// A kind whose objects are found and filtered by id, name and labels.

@@ -5,8 +5,8 @@ import static dev.skein.manager.rpc.Rejection.notFound;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Network;

@@ -2,8 +2,8 @@ package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.Slot;

@@ -1,7 +1,7 @@
 package dev.skein.manager.session;
 
-import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.image.state.ServiceImages;
+import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.dispatch.AgentStream;
 import dev.skein.manager.session.dispatch.DispatchLoop;
@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The agents' RPCs. The leader keeps their sessions; other managers refer them to the leader.
 public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
-    implements LeaderDuty {
+    implements LeaderRoutine {
 
   /// Trailer of a refusal: the leader's `host:port`.
   public static final Metadata.Key<String> LEADER =

@@ -1,6 +1,6 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.admission.RouteSecretRules;

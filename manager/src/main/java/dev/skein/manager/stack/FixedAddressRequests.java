@@ -1,7 +1,7 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.fact.FixedAddresses;
-import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.network.FixedAddresses;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.IpamConfig;

@@ -2,8 +2,8 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.RelativeBindMounts;

@@ -1,7 +1,7 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.session.VolumeQueries;

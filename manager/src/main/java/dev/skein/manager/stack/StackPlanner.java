@@ -6,12 +6,12 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.Wait;
-import dev.skein.manager.plan.Wake;
+import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.plan.Wakeup;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
@@ -62,9 +62,9 @@ public final class StackPlanner implements Planner {
   }
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var changes = new ArrayList<Change>();
-    var wakes = new ArrayList<Wake>();
+    var wakes = new ArrayList<Wakeup>();
     var trial = new TrialState(state, now);
     for (var stack : state.objects(Kinds.STACK).values()) {
       if (!Stacks.isDeploying(stack) || !concerns(dirty, state, stack)) {
@@ -85,7 +85,7 @@ public final class StackPlanner implements Planner {
         // The stack's change causes the next round, in which the other stacks have their turn.
         break;
       }
-      wakes.add(new Wake(new DirtyKey.OfStacks(), step.changesAt));
+      wakes.add(new Wakeup(new DirtyKey.OfStacks(), step.changesAt));
     }
     if (changes.isEmpty()) {
       tidy(state, dirty, now, changes, wakes);
@@ -93,7 +93,7 @@ public final class StackPlanner implements Planner {
     return new Plan(changes, wakes);
   }
 
-  private static boolean concerns(Dirty dirty, ClusterState state, Stack stack) {
+  private static boolean concerns(DirtyKeys dirty, ClusterState state, Stack stack) {
     return dirty.stacks()
         || !dirty.nodes().isEmpty()
         || !dirty.services().isEmpty()
@@ -105,7 +105,7 @@ public final class StackPlanner implements Planner {
 
   /// Removes the stacks that have lost their last object, and the definitions of no revision.
   private static void tidy(
-      ClusterState state, Dirty dirty, Instant now, List<Change> changes, List<Wake> wakes) {
+      ClusterState state, DirtyKeys dirty, Instant now, List<Change> changes, List<Wakeup> wakes) {
     if (!dirty.stacks() || state.objects(Kinds.STACK_DEFINITION).size() == 0) {
       return;
     }
@@ -120,9 +120,9 @@ public final class StackPlanner implements Planner {
     }
     for (var definition : state.objects(Kinds.STACK_DEFINITION).values()) {
       if (!needed.contains(definition.getId())) {
-        var end = new Wait(Times.instant(definition.getCreatedAt()), UPLOAD_TIME).end(now);
+        var end = new RecordedWait(Times.instant(definition.getCreatedAt()), UPLOAD_TIME).end(now);
         if (end.isAfter(now)) {
-          wakes.add(new Wake(new DirtyKey.OfStacks(), end));
+          wakes.add(new Wakeup(new DirtyKey.OfStacks(), end));
         } else {
           changes.add(ChangeSets.remove(Kinds.STACK_DEFINITION, definition.getId()));
         }
@@ -150,7 +150,7 @@ public final class StackPlanner implements Planner {
       this.name = stack.getSpec().getName();
       this.revision = Stacks.latest(stack);
       this.definition = Stacks.definition(state, revision);
-      this.changesAt = new Wait(Times.instant(revision.getCreatedAt()), timeout()).end(now);
+      this.changesAt = new RecordedWait(Times.instant(revision.getCreatedAt()), timeout()).end(now);
     }
 
     private Duration timeout() {

@@ -1,11 +1,11 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Carries out the requests that change stacks, on the leader. Each call blocks. Thread-safe.
 public record StackRequests(
-    ClusterStore store, Mutations mutations, IdSource ids, InstantSource clock) {
+    ClusterStore store, MutationExecutor mutations, IdSource ids, InstantSource clock) {
   public DeployStackResponse deploy(DeployStackRequest request)
       throws StatusException, InterruptedException {
     var admission = admission();
@@ -60,7 +60,8 @@ public record StackRequests(
     // With one time for all steps, a task that this request has caused is not run again.
     var now = clock.instant();
     while (true) {
-      var step = new StopStartSteps(ReadScope.current(Answer.await(store.read())), request, now);
+      var step =
+          new StopStartSteps(ReadScope.current(UnaryResponse.await(store.read())), request, now);
       if (step.changes().isEmpty()) {
         return step.answer().addAllWarnings(warnings).build();
       }
@@ -80,7 +81,7 @@ public record StackRequests(
     Mutation.ForDeployers change =
         state -> StackRuns.create(state, principal, request, ids, clock.instant());
     var admitted = mutations.commit(change).admitted();
-    return StackRuns.status(ReadScope.current(Answer.await(store.read())), admitted.id())
+    return StackRuns.status(ReadScope.current(UnaryResponse.await(store.read())), admitted.id())
         .addAllWarnings(admitted.warnings())
         .build();
   }
@@ -93,7 +94,7 @@ public record StackRequests(
                 request.getId(),
                 StackRuns.renewal(ReadScope.of(principal, state), request, clock.instant()),
                 List.of());
-    var state = Answer.await(store.read());
+    var state = UnaryResponse.await(store.read());
     if (!change.decide(state).changes().isEmpty()) {
       mutations.commit(change);
     }
@@ -112,7 +113,7 @@ public record StackRequests(
 
   private DeployStackResponse carryOut(ChangeStack change, boolean dryRun)
       throws StatusException, InterruptedException {
-    var decision = change.on(Answer.await(store.read()));
+    var decision = change.on(UnaryResponse.await(store.read()));
     if (dryRun || decision.changes().isEmpty()) {
       return decision.answer();
     }

@@ -2,9 +2,9 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ExecTarget;

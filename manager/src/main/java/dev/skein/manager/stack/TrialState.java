@@ -8,10 +8,10 @@ import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Change;
+import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
-import dev.skein.state.Outcome;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -80,7 +80,7 @@ final class TrialState {
   void apply(List<Change> more) throws Rejection {
     var set = ChangeSets.of(now, more);
     var applied = state.apply(state.index() + 1, List.of(set));
-    if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var message)) {
+    if (applied.outcomes().getFirst() instanceof ChangeOutcome.Conflict(var message)) {
       throw invalid("%s", message);
     }
     state = applied.state();

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.reap.VersionPlanner;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
@@ -193,7 +193,9 @@ final class ConfigAdmissionTest {
                 id,
                 NOW)));
     commit(
-        new VersionPlanner().plan(store.state(), Dirty.everythingIn(store.state()), NOW).changes());
+        new VersionPlanner()
+            .plan(store.state(), DirtyKeys.everythingIn(store.state()), NOW)
+            .changes());
   }
 
   private List<String> versions() {

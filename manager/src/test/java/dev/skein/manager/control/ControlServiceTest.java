@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.admission.Specs;
+import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.capacity.stats.ClusterStats;
-import dev.skein.manager.duty.backup.RestoredState;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.CallThreads;
@@ -143,7 +143,7 @@ class ControlServiceTest {
     var service =
         new ControlService(
             store,
-            new Mutations(
+            new MutationExecutor(
                 store, new Admission(() -> PEERS, random), InstantSource.fixed(NOW), threads),
             () -> PEERS,
             nodeId -> {
@@ -281,7 +281,7 @@ class ControlServiceTest {
   @Test
   void aChangeThatWaitedPastItsDeadlineIsNotBegun() throws Exception {
     var admission = new Admission(() -> PEERS, new SecureRandom());
-    var mutations = new Mutations(store, admission, InstantSource.fixed(NOW), threads);
+    var mutations = new MutationExecutor(store, admission, InstantSource.fixed(NOW), threads);
     var request = CreateServiceRequest.newBuilder().setSpec(Specs.web()).build();
     // An expired deadline schedules nothing on the pool.
     try (var late =
@@ -321,7 +321,7 @@ class ControlServiceTest {
 
   private void commitAs(int role, Mutation mutation) throws Exception {
     var admission = new Admission(() -> PEERS, new SecureRandom());
-    var mutations = new Mutations(store, admission, InstantSource.fixed(NOW), threads);
+    var mutations = new MutationExecutor(store, admission, InstantSource.fixed(NOW), threads);
     var alice = Principal.newBuilder().setUser("tls=CN=alice").setRoleValue(role).build();
     Context.ROOT.withValue(Principals.CURRENT, alice).call(() -> mutations.commit(mutation));
   }

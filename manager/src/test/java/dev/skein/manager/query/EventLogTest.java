@@ -316,7 +316,7 @@ class EventLogTest {
   private List<Event> events(Change... changes) {
     try (var watch = store.watch()) {
       commit(changes);
-      return Events.of((Commit) Objects.requireNonNull(watch.poll()), NOW);
+      return EventMapper.of((Commit) Objects.requireNonNull(watch.poll()), NOW);
     }
   }
 }

@@ -32,7 +32,7 @@ class VolumeJobEventsTest {
       var failed = VolumeJobs.failed(VolumeWorld.job(world, "1"), "no space", world.now());
       world.change(ChangeSets.update(Kinds.VOLUME_JOB, failed));
       while (watch.poll() instanceof Commit commit) {
-        events.addAll(Events.of(commit, world.now()));
+        events.addAll(EventMapper.of(commit, world.now()));
       }
     }
 

@@ -1,6 +1,6 @@
 package dev.skein.node.backup;
 
-import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
+import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.manager.volume.state.Repositories;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.RestoreSource;

@@ -1,8 +1,8 @@
 package dev.skein.node.backup;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.manager.duty.backup.BackupEdits;
-import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
+import dev.skein.manager.backup.BackupEdits;
+import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.Repositories;

@@ -1,7 +1,7 @@
 package dev.skein.node.backup;
 
 import dev.skein.host.file.BlobStore;
-import dev.skein.manager.duty.backup.BackupEdits;
+import dev.skein.manager.backup.BackupEdits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.backup.BackupCoverage;
 import dev.skein.manager.volume.state.Repositories;

@@ -1,6 +1,6 @@
 package dev.skein.node.backup;
 
-import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
+import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.model.LetterCase;
 import dev.skein.worker.volume.restic.SwarmSnapshots.SavedImage;
 import dev.skein.worker.volume.restic.SwarmSnapshots.State;

@@ -6,8 +6,8 @@ import dev.skein.model.DurableFile;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.worker.StandaloneWorker;
@@ -189,7 +189,7 @@ public final class DaemonFiles {
     if (!StoredState.hasState(raft())) {
       return ClusterState.empty();
     }
-    var stored = new ClusterMachine();
+    var stored = new ClusterStateMachine();
     StoredState.readStored(
         raft(), stored, KeyFile.load(keys(), identityStore.wrappingKey(), random));
     return stored.state();

@@ -1,8 +1,8 @@
 package dev.skein.node.identity;
 
 import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.rpc.auth.CertificateValidity;
 import dev.skein.manager.rpc.auth.NodeSubject;
-import dev.skein.manager.rpc.auth.Validity;
 import dev.skein.state.seal.UnlockKey;
 import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
@@ -46,7 +46,7 @@ public record Identity(
 
   /// Why the certificate is invalid at `now`; null if it is valid.
   public @Nullable String objection(Instant now) {
-    return Validity.objection(certificate, now);
+    return CertificateValidity.objection(certificate, now);
   }
 
   /// Reads an identity from its parts.

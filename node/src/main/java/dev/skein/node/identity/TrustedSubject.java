@@ -1,7 +1,7 @@
 package dev.skein.node.identity;
 
+import dev.skein.manager.rpc.auth.CertificateValidity;
 import dev.skein.manager.rpc.auth.NodeSubject;
-import dev.skein.manager.rpc.auth.Validity;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.seal.BoringSsl;
 import java.security.GeneralSecurityException;
@@ -53,7 +53,7 @@ final class TrustedSubject {
   static NodeSubject of(X509Certificate certificate, List<X509Certificate> roots, Instant now)
       throws CertificateException {
     var subject = of(certificate, roots);
-    var objection = Validity.objection(certificate, now);
+    var objection = CertificateValidity.objection(certificate, now);
     if (objection != null) {
       throw new CertificateException(objection);
     }

@@ -1,8 +1,8 @@
 package dev.skein.node.member;
 
 import dev.skein.manager.ManagerNode;
-import dev.skein.manager.duty.ManagerConfig;
-import dev.skein.manager.duty.backup.RepositoryWriter;
+import dev.skein.manager.backup.RepositoryWriter;
+import dev.skein.manager.leader.ManagerConfig;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.certificate.CertificateRenewer;
 import dev.skein.node.directory.CurrentRecord;
@@ -18,11 +18,11 @@ import dev.skein.proto.v1.ReportRequest;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.SnapshotCodec;
+import dev.skein.state.ratis.GroupBootstrap;
 import dev.skein.state.ratis.RaftConfig;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftTiming;
 import dev.skein.state.ratis.RaftTls;
-import dev.skein.state.ratis.SeededGroup;
 import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
@@ -127,7 +127,7 @@ public final class LocalManager {
   /// Starts the only manager of a restored cluster.
   public void startFrom(ClusterState state) throws IOException {
     var keyring = saved(Keyring.generate(random));
-    SeededGroup.create(
+    GroupBootstrap.create(
         raftConfig(List.of()),
         new Sealer(keyring, random),
         state.index(),

@@ -2,7 +2,7 @@ package dev.skein.node.member;
 
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.ManagerNode;
-import dev.skein.manager.duty.backup.RepositoryWriter;
+import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.AuditLog;
 import dev.skein.node.address.AddressWatch;

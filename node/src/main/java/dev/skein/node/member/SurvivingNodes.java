@@ -1,7 +1,7 @@
 package dev.skein.node.member;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.manager.duty.backup.BackupDirectory;
+import dev.skein.manager.backup.BackupDirectory;
 import dev.skein.manager.member.CertificateAuthorityService;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.DurableFile;

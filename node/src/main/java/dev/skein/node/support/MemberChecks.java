@@ -5,7 +5,7 @@ import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.warning;
 
-import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.LocalNodeInfo;
 import java.time.Duration;
@@ -129,7 +129,7 @@ final class MemberChecks {
             .formatted(
                 ahead.abs().plusMillis(500).toSeconds(),
                 ahead.isNegative() ? "behind" : "ahead of");
-    return ahead.abs().compareTo(Wait.AHEAD_MAX) > 0
+    return ahead.abs().compareTo(RecordedWait.AHEAD_MAX) > 0
         ? failure("clock", detail)
         : warning("clock", detail);
   }

@@ -4,7 +4,7 @@ import dev.skein.api.http.ApiException;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.duty.backup.RestoredState;
+import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.NodeSubject;

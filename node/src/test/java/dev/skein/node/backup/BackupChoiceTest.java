@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
-import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
+import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.state.ChangeSets;

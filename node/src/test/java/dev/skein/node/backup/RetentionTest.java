@@ -2,7 +2,7 @@ package dev.skein.node.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.duty.backup.RepositoryWriter.Kind;
+import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.proto.v1.Image;
 import dev.skein.worker.volume.restic.SwarmSnapshots.SavedImage;
 import dev.skein.worker.volume.restic.SwarmSnapshots.State;

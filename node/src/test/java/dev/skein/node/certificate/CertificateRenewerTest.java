@@ -20,8 +20,8 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
-import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.StoreException;
 import dev.skein.state.ratis.RaftConfig;
 import dev.skein.state.ratis.RaftListener;
@@ -65,7 +65,7 @@ final class CertificateRenewerTest {
   private final SecureRandom random = new SecureRandom();
   private final TestAuthority authority = new TestAuthority("c1", ISSUED);
   private final BlockingQueue<Identity> renewed = new LinkedBlockingQueue<>();
-  private final ClusterMachine machine = new ClusterMachine();
+  private final ClusterStateMachine machine = new ClusterStateMachine();
   @TempDir private Path directory;
   private volatile boolean leaderKnown;
   private volatile Instant leadersTime = LATER;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Int64Value;
 import com.google.protobuf.StringValue;
-import dev.skein.state.ClusterMachine;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.ratis.RaftConfig;
 import dev.skein.state.ratis.RaftListener;
 import dev.skein.state.ratis.RaftMember;
@@ -62,7 +62,7 @@ final class RaftPortTest {
     try (var raft =
         new RaftNode(
             config,
-            new ClusterMachine(),
+            new ClusterStateMachine(),
             Keyring.generate(random),
             new RaftListener() {},
             random,

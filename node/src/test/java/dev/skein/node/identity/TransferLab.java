@@ -2,7 +2,7 @@ package dev.skein.node.identity;
 
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.image.service.ImageRecordsService;
 import dev.skein.manager.image.transfer.TransferService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
@@ -60,7 +60,8 @@ final class TransferLab implements AutoCloseable {
   private final ImageRecordsService records =
       new ImageRecordsService(
           store,
-          new Mutations(store, new Admission(List::of, new SecureRandom()), Instant::now, threads),
+          new MutationExecutor(
+              store, new Admission(List::of, new SecureRandom()), Instant::now, threads),
           Instant::now);
   private final List<Runnable> cleanups = new ArrayList<>();
 

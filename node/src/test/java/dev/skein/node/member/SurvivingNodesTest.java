@@ -14,10 +14,10 @@ import dev.skein.state.Backup;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.SnapshotCodec;
+import dev.skein.state.ratis.GroupBootstrap;
 import dev.skein.state.ratis.RaftConfig;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftTiming;
-import dev.skein.state.ratis.SeededGroup;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Passphrase;
@@ -67,7 +67,7 @@ class SurvivingNodesTest {
     var keyring = Keyring.generate(random);
     KeyFile.save(files.keys(), keyring, files.identityStore().wrappingKey(), random);
     var self = new RaftMember("m", "localhost", 2378);
-    SeededGroup.create(
+    GroupBootstrap.create(
         new RaftConfig(
             "c", self, "localhost", files.raft(), List.of(), RaftTiming.DEFAULT, null, 1),
         new Sealer(keyring, random),

@@ -18,7 +18,7 @@ final class Batch implements Message {
   static final class Proposal {
     final byte @Nullable [] record;
     final long deadlineNanos;
-    final CompletableFuture<Applied> future = new CompletableFuture<>();
+    final CompletableFuture<AppliedRecord> future = new CompletableFuture<>();
 
     Proposal(byte @Nullable [] record, long deadlineNanos) {
       this.record = record;

@@ -63,7 +63,7 @@ final class GroupCommit {
   }
 
   /// @param record the record, or null for a barrier
-  CompletableFuture<Applied> submit(byte @Nullable [] record, long deadlineNanos) {
+  CompletableFuture<AppliedRecord> submit(byte @Nullable [] record, long deadlineNanos) {
     if (record != null && record.length > RaftLimits.RECORD_BYTES_MAX) {
       return CompletableFuture.failedFuture(
           new TooLargeException(
@@ -96,7 +96,7 @@ final class GroupCommit {
           int next = 0;
           for (Proposal proposal : batch.proposals()) {
             Object result = proposal.record == null ? index : results.get(next++);
-            proposal.future.complete(new Applied(index, result));
+            proposal.future.complete(new AppliedRecord(index, result));
           }
         });
   }

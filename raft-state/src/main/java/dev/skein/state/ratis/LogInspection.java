@@ -61,13 +61,13 @@ final class LogInspection {
 
   private LogInspection() {}
 
-  /// Cleans up an interrupted [SnapshotTakeover], checks everything, and cuts off a torn last
+  /// Cleans up an interrupted [SnapshotInstaller], checks everything, and cuts off a torn last
   /// write.
   ///
   /// @throws RaftStorageException naming the damaged or missing file
   static Contents check(StateDirectory directory) throws IOException {
-    SnapshotTakeover.recover(directory);
-    StoredMark.Values mark = StoredMark.read(directory.mark());
+    SnapshotInstaller.recover(directory);
+    DurabilityMark.Values mark = DurabilityMark.read(directory.mark());
     Contents contents = new LogInspection().inspect(directory, false);
     if (contents.lastIndex < mark.entry()) {
       throw new RaftStorageException(
@@ -105,7 +105,7 @@ final class LogInspection {
   ///
   /// @throws RaftStorageException if nothing usable is left
   static Contents salvage(StateDirectory directory) throws IOException {
-    SnapshotTakeover.recover(directory);
+    SnapshotInstaller.recover(directory);
     Contents contents = new LogInspection().inspect(directory, true);
     if (contents.lastIndex < 0) {
       throw new RaftStorageException(
@@ -176,8 +176,8 @@ final class LogInspection {
 
   /// The configuration file is written when its entry is applied, so the log must reach that entry,
   /// and the file or the log must name the members.
-  private static void checkConfiguration(Path current, Contents contents, StoredMark.Values mark)
-      throws IOException {
+  private static void checkConfiguration(
+      Path current, Contents contents, DurabilityMark.Values mark) throws IOException {
     Path file = current.resolve("raft-meta.conf");
     long known = contents.configurationIndex;
     if (Files.exists(file)) {
@@ -221,12 +221,12 @@ final class LogInspection {
   /// The file may lag behind a term in which the member has not voted: Ratis does not fsync the
   /// directory then, so a power cut can leave entries of that term beside the previous file. No
   /// vote is lost, because each is durable before it counts ([VoteDurability]).
-  private static void checkBallot(Path file, Contents contents, StoredMark.Values mark)
+  private static void checkBallot(Path file, Contents contents, DurabilityMark.Values mark)
       throws IOException {
-    if (contents.lastIndex < 0 && !Files.exists(file) && mark.equals(StoredMark.Values.NONE)) {
+    if (contents.lastIndex < 0 && !Files.exists(file) && mark.equals(DurabilityMark.Values.NONE)) {
       return; // It was never started.
     }
-    Ballot ballot = Ballot.read(file);
+    StoredVote ballot = StoredVote.read(file);
     if (ballot.isBefore(mark.ballot())) {
       throw new RaftStorageException(
           file,
@@ -236,7 +236,7 @@ final class LogInspection {
     }
     if (ballot.term() < contents.lastTerm) {
       LOG.warn("{} is of term {}, the log of {}", file, ballot.term(), contents.lastTerm);
-      Ballot.write(file, contents.lastTerm);
+      StoredVote.write(file, contents.lastTerm);
     }
   }
 

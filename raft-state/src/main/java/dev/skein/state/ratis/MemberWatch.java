@@ -83,7 +83,7 @@ final class MemberWatch implements AutoCloseable {
   /// @return whether to keep watching
   private boolean look(long now) {
     leadership.check();
-    LogEnds log = LogEnds.of(division);
+    LogIndexes log = LogIndexes.of(division);
     if (log == null || !division.getInfo().isAlive()) {
       return division.getRaftServer().getLifeCycleState() != LifeCycle.State.RUNNING
           || stopped(now);

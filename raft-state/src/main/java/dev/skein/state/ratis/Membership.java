@@ -66,7 +66,7 @@ final class Membership {
           match.put(id, matches[i]);
         }
       }
-      LogEnds log = LogEnds.of(division);
+      LogIndexes log = LogIndexes.of(division);
       if (log != null) {
         match.put(self, log.stored());
       }

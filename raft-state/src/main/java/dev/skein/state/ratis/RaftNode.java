@@ -1,6 +1,6 @@
 package dev.skein.state.ratis;
 
-import dev.skein.state.ReplicatedMachine;
+import dev.skein.state.ReplicatedStateMachine;
 import dev.skein.state.StoreException;
 import dev.skein.state.ratis.GroupCommit.Readiness;
 import dev.skein.state.seal.Keyring;
@@ -49,7 +49,7 @@ public final class RaftNode implements AutoCloseable {
   private final GroupCommit commit;
   private final SealedStateMachine machine;
   private final ExecutorService completions;
-  private final ReadRounds reads;
+  private final ReadIndex reads;
 
   // Set by start, in this order.
   private volatile @Nullable RatisServer server;
@@ -67,7 +67,7 @@ public final class RaftNode implements AutoCloseable {
   /// @param nanoTime monotonic clock in nanoseconds
   public RaftNode(
       RaftConfig config,
-      ReplicatedMachine machine,
+      ReplicatedStateMachine machine,
       Keyring keyring,
       RaftListener listener,
       SecureRandom random,
@@ -81,7 +81,7 @@ public final class RaftNode implements AutoCloseable {
     this.leadership = new Leadership(listener, id, this::leads);
     this.commit = new GroupCommit(new EntryLog(), this::notLeader, this::complete);
     this.reads =
-        new ReadRounds(
+        new ReadIndex(
             this::leading,
             this::term,
             this::complete,
@@ -125,7 +125,7 @@ public final class RaftNode implements AutoCloseable {
   /// @param record at most [RaftLimits#RECORD_BYTES_MAX] bytes; must not change any more
   /// @return its index and result once a quorum stored it and the local machine applied it; fails
   ///     with a [StoreException], which tells whether the record may have been logged
-  public CompletableFuture<Applied> propose(byte[] record) {
+  public CompletableFuture<AppliedRecord> propose(byte[] record) {
     return commit.submit(record, deadline());
   }
 
@@ -133,7 +133,7 @@ public final class RaftNode implements AutoCloseable {
   /// the local machine when the future completes.
   ///
   /// Ratis' own linearizable reads can be stale after a pause of the leader's process. So
-  /// [ReadRounds] confirms leadership, or a commit does if no majority answers in time: the barrier
+  /// [ReadIndex] confirms leadership, or a commit does if no majority answers in time: the barrier
   /// then joins the next log entry, or creates an empty one.
   ///
   /// @return an index that the machine has reached at that point; fails with a [StoreException]
@@ -152,7 +152,7 @@ public final class RaftNode implements AutoCloseable {
   }
 
   private CompletableFuture<Long> commitBarrier(long deadlineNanos) {
-    return commit.submit(null, deadlineNanos).thenApply(Applied::index);
+    return commit.submit(null, deadlineNanos).thenApply(AppliedRecord::index);
   }
 
   /// The leader's id, if known.
@@ -275,7 +275,7 @@ public final class RaftNode implements AutoCloseable {
     return info.isLeaderReady() ? Readiness.READY : Readiness.SOON;
   }
 
-  private ReadRounds.@Nullable Leading leading() {
+  private ReadIndex.@Nullable Leading leading() {
     RaftServer.Division running = division;
     if (running == null) {
       return null;
@@ -290,7 +290,7 @@ public final class RaftNode implements AutoCloseable {
             .filter(peers -> !peers.isEmpty())
             .map(peers -> peers.stream().map(Membership::member).collect(Collectors.toSet()))
             .toList();
-    return new ReadRounds.Leading(term, config.self().id(), voters);
+    return new ReadIndex.Leading(term, config.self().id(), voters);
   }
 
   private CompletableFuture<Long> term(RaftMember member) {

@@ -4,11 +4,11 @@ import dev.skein.metrics.Latency;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
-import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.ClusterStore;
-import dev.skein.state.Outcome;
 import dev.skein.state.StoreException;
 import dev.skein.state.Watch;
 import java.util.concurrent.CompletableFuture;
@@ -19,14 +19,14 @@ import java.util.concurrent.atomic.LongAdder;
 /// applied. Futures complete on Raft's own thread, which must not do long work.
 public final class RaftStore implements ClusterStore {
   private final RaftNode node;
-  private final ClusterMachine machine;
+  private final ClusterStateMachine machine;
   private final Latency commits = new Latency();
   private final LongAdder failures = new LongAdder();
 
   /// Wraps a running node, which its owner closes.
   ///
   /// @param machine the machine that `node` feeds
-  public RaftStore(RaftNode node, ClusterMachine machine) {
+  public RaftStore(RaftNode node, ClusterStateMachine machine) {
     this.node = node;
     this.machine = machine;
   }
@@ -53,9 +53,9 @@ public final class RaftStore implements ClusterStore {
                 throw new CompletionException(failure);
               }
               commits.addNanos(node.nanoTime() - began);
-              return switch ((Outcome) applied.result()) {
-                case Outcome.Accepted() -> applied.index();
-                case Outcome.Conflict(var message) ->
+              return switch ((ChangeOutcome) applied.result()) {
+                case ChangeOutcome.Accepted() -> applied.index();
+                case ChangeOutcome.Conflict(var message) ->
                     throw new StoreException.ConflictException(message);
               };
             });

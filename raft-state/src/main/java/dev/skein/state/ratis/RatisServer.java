@@ -31,7 +31,7 @@ final class RatisServer implements AutoCloseable {
   private final RaftPeerId self;
   private final StateDirectory directory;
   private final TermService terms;
-  private final StoredMark mark;
+  private final DurabilityMark mark;
   private final VoteDurability votes;
   private final @Nullable RaftAcceptor acceptor;
   private final AtomicLong reconnections = new AtomicLong();
@@ -51,7 +51,7 @@ final class RatisServer implements AutoCloseable {
     terms =
         new TermService(
             config.self().id(), () -> division, RatisSettings.tls(config.tls()), nanoTime);
-    mark = StoredMark.open(directory.mark(), failure);
+    mark = DurabilityMark.open(directory.mark(), failure);
     votes = new VoteDurability(self, directory.current(), mark, failure);
     acceptor =
         config.tls() == null
@@ -67,9 +67,9 @@ final class RatisServer implements AutoCloseable {
     RaftGroupId group = RaftGroupId.valueOf(directory.groupId());
     List<RaftPeer> bootstrap = directory.bootstrap().stream().map(Membership::peer).toList();
     PeerServices peers = new PeerServices(votes, machine, terms, config.tls(), acceptor);
-    Succession succession = new Succession(() -> division, this::reconnect, config.timing());
+    FastFailover failover = new FastFailover(() -> division, this::reconnect, config.timing());
     GrpcServices.Customizer services =
-        (builder, types) -> peers.customize(builder.intercept(succession), types);
+        (builder, types) -> peers.customize(builder.intercept(failover), types);
     try {
       RaftServer built =
           RaftServer.newBuilder()
@@ -121,7 +121,7 @@ final class RatisServer implements AutoCloseable {
     return terms;
   }
 
-  StoredMark mark() {
+  DurabilityMark mark() {
     return mark;
   }
 

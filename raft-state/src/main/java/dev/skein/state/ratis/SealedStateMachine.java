@@ -1,7 +1,7 @@
 package dev.skein.state.ratis;
 
-import dev.skein.state.MachineSnapshot;
-import dev.skein.state.ReplicatedMachine;
+import dev.skein.state.ReplicatedStateMachine;
+import dev.skein.state.StateSnapshot;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -40,7 +40,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Ratis' state machine: seals entries on the leader, opens them on the others, feeds the
-/// [ReplicatedMachine] and takes snapshots without blocking it.
+/// [ReplicatedStateMachine] and takes snapshots without blocking it.
 ///
 /// Ratis calls the apply methods on its updater thread, one at a time, and the notifications on
 /// threads that hold its locks; the notifications only go to [Events], which must not block.
@@ -75,7 +75,7 @@ final class SealedStateMachine extends BaseStateMachine {
   private static final Logger LOG = LoggerFactory.getLogger(SealedStateMachine.class);
   private static final int FAILURE_END_SECONDS = 10;
 
-  private final ReplicatedMachine machine;
+  private final ReplicatedStateMachine machine;
   private final Sealer sealer;
   private final Events events;
   private final int snapshotEntries;
@@ -83,7 +83,7 @@ final class SealedStateMachine extends BaseStateMachine {
   private final ExecutorService snapshotWriter;
   private final AtomicBoolean writing = new AtomicBoolean();
   private final CountDownLatch closed = new CountDownLatch(1);
-  private volatile @Nullable SnapshotTakeover takeover;
+  private volatile @Nullable SnapshotInstaller takeover;
   private volatile boolean applyFailed;
 
   // Owned by Ratis' updater thread.
@@ -92,7 +92,11 @@ final class SealedStateMachine extends BaseStateMachine {
   private volatile long configurationTerm;
 
   SealedStateMachine(
-      ReplicatedMachine machine, Sealer sealer, Events events, int snapshotEntries, String name) {
+      ReplicatedStateMachine machine,
+      Sealer sealer,
+      Events events,
+      int snapshotEntries,
+      String name) {
     this.machine = machine;
     this.sealer = sealer;
     this.events = events;
@@ -110,7 +114,7 @@ final class SealedStateMachine extends BaseStateMachine {
         .startAndTransition(
             () -> {
               super.initialize(server, group, storage);
-              takeover = new SnapshotTakeover(storage.getStorageDir().getRoot().toPath());
+              takeover = new SnapshotInstaller(storage.getStorageDir().getRoot().toPath());
               files.init(storage);
               restore();
             },
@@ -123,7 +127,7 @@ final class SealedStateMachine extends BaseStateMachine {
   @Override
   public void pause() {
     files.expectSnapshot();
-    makeDurable(SnapshotTakeover::syncReceived);
+    makeDurable(SnapshotInstaller::syncReceived);
     getLifeCycle().transition(LifeCycle.State.PAUSING);
     getLifeCycle().transition(LifeCycle.State.PAUSED);
   }
@@ -144,18 +148,18 @@ final class SealedStateMachine extends BaseStateMachine {
   /// Makes the leader's snapshot durable before it is acknowledged: from then on the leader counts
   /// this member as having all of it.
   void syncReceipt() {
-    makeDurable(SnapshotTakeover::syncReceipt);
+    makeDurable(SnapshotInstaller::syncReceipt);
   }
 
   /// How many receipts of the leader's snapshots were made durable.
   long durableReceipts() {
-    SnapshotTakeover known = takeover;
+    SnapshotInstaller known = takeover;
     return known == null ? 0 : known.receipts();
   }
 
   // A failure stops the node, because a second fsync would succeed without having stored anything.
-  private void makeDurable(CheckedConsumer<SnapshotTakeover, IOException> sync) {
-    SnapshotTakeover known = takeover;
+  private void makeDurable(CheckedConsumer<SnapshotInstaller, IOException> sync) {
+    SnapshotInstaller known = takeover;
     if (known == null) {
       return; // Not initialized, so nothing was received.
     }
@@ -345,7 +349,7 @@ final class SealedStateMachine extends BaseStateMachine {
     entriesSinceSnapshot = 0;
     bytesSinceSnapshot = 0;
     TermIndex at = getLastAppliedTermIndex();
-    MachineSnapshot snapshot = machine.snapshot();
+    StateSnapshot snapshot = machine.snapshot();
     try {
       snapshotWriter.execute(() -> write(at, snapshot));
     } catch (RejectedExecutionException closing) {
@@ -353,7 +357,7 @@ final class SealedStateMachine extends BaseStateMachine {
     }
   }
 
-  private void write(TermIndex at, MachineSnapshot snapshot) {
+  private void write(TermIndex at, StateSnapshot snapshot) {
     try {
       files.write(at, snapshot);
       events.snapshotted(at.getIndex());

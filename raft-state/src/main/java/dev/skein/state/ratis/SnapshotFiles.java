@@ -1,8 +1,8 @@
 package dev.skein.state.ratis;
 
 import dev.skein.model.DurableFile;
-import dev.skein.state.MachineSnapshot;
-import dev.skein.state.ReplicatedMachine;
+import dev.skein.state.ReplicatedStateMachine;
+import dev.skein.state.StateSnapshot;
 import dev.skein.state.seal.SealException;
 import dev.skein.state.seal.SealedInputStream;
 import dev.skein.state.seal.SealedOutputStream;
@@ -94,7 +94,7 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
 
   /// Writes a snapshot durably: sealed, synced, its digest first, then the rename that makes it
   /// count. Fails harmlessly when a snapshot from the leader replaced the directory meanwhile.
-  void write(TermIndex at, MachineSnapshot snapshot) throws IOException {
+  void write(TermIndex at, StateSnapshot snapshot) throws IOException {
     expectSnapshot();
     Path target = getSnapshotFile(at.getTerm(), at.getIndex()).toPath();
     MD5Hash digest = store(target, snapshot, sealer);
@@ -104,7 +104,7 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   }
 
   /// Writes one snapshot's file and digest.
-  static MD5Hash store(Path target, MachineSnapshot snapshot, Sealer sealer) throws IOException {
+  static MD5Hash store(Path target, StateSnapshot snapshot, Sealer sealer) throws IOException {
     Path temporary = target.resolveSibling(target.getFileName() + ".tmp");
     try {
       try (FileOutputStream file = new FileOutputStream(temporary.toFile())) {
@@ -135,7 +135,7 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   ///
   /// @return the restored term and index, null if there is no snapshot
   /// @throws RaftStorageException naming a file that is damaged, incomplete or of a newer format
-  @Nullable TermIndex restore(ReplicatedMachine machine) throws IOException {
+  @Nullable TermIndex restore(ReplicatedStateMachine machine) throws IOException {
     SingleFileSnapshotInfo latest = loadLatestSnapshot();
     if (latest == null) {
       empty = true;
@@ -148,7 +148,7 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   /// Loads one snapshot into a machine.
   ///
   /// @throws RaftStorageException if the file is damaged, incomplete or of a newer format
-  static void load(Path file, long index, ReplicatedMachine machine, Sealer sealer)
+  static void load(Path file, long index, ReplicatedStateMachine machine, Sealer sealer)
       throws IOException {
     try (InputStream raw = new BufferedInputStream(Files.newInputStream(file), 128 * 1024);
         InputStream in = new SealedInputStream(raw, sealer, Sealer.Kind.SNAPSHOT)) {

@@ -39,7 +39,7 @@ record StateDirectory(Path root, String clusterId, String memberId, List<RaftMem
       found.check("member", config.self().id(), found.memberId);
       return found;
     }
-    if (Files.exists(root.resolve("raft")) || StoredMark.read(markOf(root)).entry() >= 0) {
+    if (Files.exists(root.resolve("raft")) || DurabilityMark.read(markOf(root)).entry() >= 0) {
       throw lost(root);
     }
     StateDirectory made =
@@ -62,7 +62,7 @@ record StateDirectory(Path root, String clusterId, String memberId, List<RaftMem
     if (!isMade(root)) {
       throw lost(root);
     }
-    var _ = Ballot.read(read(root).metadata());
+    var _ = StoredVote.read(read(root).metadata());
   }
 
   /// Whether the directory has an identity.
@@ -116,8 +116,8 @@ record StateDirectory(Path root, String clusterId, String memberId, List<RaftMem
     return root.resolve("raft");
   }
 
-  /// The file of the [StoredMark]. It is outside the directory, so that restoring an older copy of
-  /// the directory does not restore an older mark.
+  /// The file of the [DurabilityMark]. It is outside the directory, so that restoring an older copy
+  /// of the directory does not restore an older mark.
   Path mark() {
     return markOf(root);
   }

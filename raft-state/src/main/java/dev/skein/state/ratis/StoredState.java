@@ -1,6 +1,6 @@
 package dev.skein.state.ratis;
 
-import dev.skein.state.ReplicatedMachine;
+import dev.skein.state.ReplicatedStateMachine;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;
@@ -22,7 +22,7 @@ public final class StoredState {
   /// @throws RaftStorageException if the directory is in use or another member's, or has nothing
   ///     usable left
   public static void forceNewCluster(Path directory, RaftMember self) throws IOException {
-    ForcedCluster.rewrite(directory, self);
+    ForceNewCluster.rewrite(directory, self);
   }
 
   /// Whether a stopped member's directory has the files that every started member has. If not, the
@@ -41,7 +41,7 @@ public final class StoredState {
   ///
   /// @param machine a new one
   /// @throws IOException if nothing is there, or it cannot be read
-  public static void readStored(Path directory, ReplicatedMachine machine, Keyring keyring)
+  public static void readStored(Path directory, ReplicatedStateMachine machine, Keyring keyring)
       throws IOException {
     Sealer sealer = new Sealer(keyring, new SecureRandom()); // Seals nothing.
     StateDirectory stored = StateDirectory.read(directory);

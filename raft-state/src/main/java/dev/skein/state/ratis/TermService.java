@@ -22,9 +22,9 @@ import org.apache.ratis.thirdparty.io.grpc.protobuf.ProtoUtils;
 import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslContext;
 import org.jspecify.annotations.Nullable;
 
-/// Lets members ask each other for the current term on the Raft port, for [ReadRounds]. Connects to
+/// Lets members ask each other for the current term on the Raft port, for [ReadIndex]. Connects to
 /// a member at the first request. Thread-safe.
-final class TermService implements ReadRounds.Peers, AutoCloseable {
+final class TermService implements ReadIndex.Peers, AutoCloseable {
   static final String NAME = "skein.raft.Terms";
 
   /// Any number of questions, each answered in turn. A question names the member it is for: another

@@ -43,14 +43,15 @@ final class VoteDurability implements AutoCloseable {
 
   private final RaftPeerId id;
   private final Path directory;
-  private final StoredMark mark;
+  private final DurabilityMark mark;
   private final Consumer<IOException> failure;
   private final AtomicLong syncs = new AtomicLong();
 
   /// @param directory Ratis' directory with the metadata file
   /// @param mark records each durable vote
   /// @param failure stops the node: a second fsync would succeed without having stored anything
-  VoteDurability(RaftPeerId id, Path directory, StoredMark mark, Consumer<IOException> failure) {
+  VoteDurability(
+      RaftPeerId id, Path directory, DurabilityMark mark, Consumer<IOException> failure) {
     this.id = id;
     this.directory = directory;
     this.mark = mark;
@@ -66,7 +67,7 @@ final class VoteDurability implements AutoCloseable {
     try {
       // Read first: a later write may not be durable yet.
       Path metadata = directory.resolve(StateDirectory.METADATA);
-      Ballot ballot = Files.exists(metadata) ? Ballot.read(metadata) : Ballot.NONE;
+      StoredVote ballot = Files.exists(metadata) ? StoredVote.read(metadata) : StoredVote.NONE;
       DurableFile.sync(directory);
       mark.ballot(ballot);
       syncs.incrementAndGet();

@@ -24,7 +24,7 @@ final class DurabilityTest {
   void aVoteThatCanNotBeStoredIsWithheldAndStopsTheNode(@TempDir Path elsewhere)
       throws IOException {
     List<IOException> failures = new ArrayList<>();
-    try (StoredMark mark = StoredMark.open(elsewhere.resolve("mark"), failures::add);
+    try (DurabilityMark mark = DurabilityMark.open(elsewhere.resolve("mark"), failures::add);
         VoteDurability votes =
             new VoteDurability(RaftPeerId.valueOf("m1"), UNSYNCED, mark, failures::add)) {
       assertThatThrownBy(votes::sync)
@@ -41,18 +41,18 @@ final class DurabilityTest {
     List<IOException> failures = new ArrayList<>();
     Files.writeString(directory.resolve("raft-meta"), "term=3\nvotedFor=m1\n");
     Path noted = directory.resolve("mark");
-    try (StoredMark mark = StoredMark.open(noted, failures::add);
+    try (DurabilityMark mark = DurabilityMark.open(noted, failures::add);
         VoteDurability votes =
             new VoteDurability(RaftPeerId.valueOf("m1"), directory, mark, failures::add)) {
       Thread.currentThread().interrupt();
       assertThatThrownBy(votes::sync).hasMessageContaining("the vote is withheld");
       assertThat(Thread.interrupted()).isTrue();
       assertThat(failures).isEmpty();
-      assertThat(StoredMark.read(noted).ballot()).isEqualTo(Ballot.NONE);
+      assertThat(DurabilityMark.read(noted).ballot()).isEqualTo(StoredVote.NONE);
       votes.sync();
       assertThat(votes.syncs()).isEqualTo(1);
     }
-    assertThat(StoredMark.read(noted).ballot()).isEqualTo(new Ballot(3, true));
+    assertThat(DurabilityMark.read(noted).ballot()).isEqualTo(new StoredVote(3, true));
   }
 
   @Test
@@ -60,7 +60,7 @@ final class DurabilityTest {
       throws Exception {
     List<IOException> failures = new ArrayList<>();
     Path noted = directory.resolve("mark");
-    StoredMark mark = StoredMark.open(noted, failures::add);
+    DurabilityMark mark = DurabilityMark.open(noted, failures::add);
     AtomicBoolean busy = new AtomicBoolean(true);
     // The mark's thread is a virtual one, too, and finds no processor.
     for (int i = 0; i < Runtime.getRuntime().availableProcessors(); i++) {
@@ -77,7 +77,7 @@ final class DurabilityTest {
     try {
       mark.entry(7);
       mark.close();
-      assertThat(StoredMark.read(noted).entry()).isEqualTo(-1);
+      assertThat(DurabilityMark.read(noted).entry()).isEqualTo(-1);
     } finally {
       busy.set(false);
     }
@@ -87,7 +87,7 @@ final class DurabilityTest {
 
   private static long entry(Path mark) {
     try {
-      return StoredMark.read(mark).entry();
+      return DurabilityMark.read(mark).entry();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -95,7 +95,7 @@ final class DurabilityTest {
 
   @Test
   void aReceiptOfASnapshotThatCanNotBeStoredIsWithheld() {
-    SnapshotTakeover takeover = new SnapshotTakeover(UNSYNCED);
+    SnapshotInstaller takeover = new SnapshotInstaller(UNSYNCED);
     assertThatThrownBy(takeover::syncReceipt).isInstanceOf(IOException.class);
     assertThat(takeover.receipts()).isZero();
   }

@@ -94,14 +94,14 @@ final class RaftNodeTest {
   void manyWritersShareEntriesAndGetTheirOwnResults() throws Exception {
     try (TestCluster cluster = TestCluster.of(3, root)) {
       Member leader = cluster.awaitLeader();
-      List<CompletableFuture<Applied>> answers = new ArrayList<>();
+      List<CompletableFuture<AppliedRecord>> answers = new ArrayList<>();
       for (int i = 0; i < 2000; i++) {
-        answers.add(leader.node.propose(RegisterMachine.put("counter", Integer.toString(i))));
+        answers.add(leader.node.propose(RegisterStateMachine.put("counter", Integer.toString(i))));
       }
       long entries = 0;
       long last = -1;
       for (int i = 0; i < answers.size(); i++) {
-        Applied applied = answers.get(i).get(60, TimeUnit.SECONDS);
+        AppliedRecord applied = answers.get(i).get(60, TimeUnit.SECONDS);
         assertThat(applied.result()).isEqualTo(i == 0 ? "" : Integer.toString(i - 1));
         assertThat(applied.index()).isGreaterThanOrEqualTo(last);
         entries += applied.index() > last ? 1 : 0;
@@ -343,7 +343,8 @@ final class RaftNodeTest {
       cluster.bootstrap(3);
       Member leader = cluster.awaitLeader();
       cluster.followers().forEach(cluster::stop);
-      CompletableFuture<Applied> write = leader.node.propose(RegisterMachine.put("a", "1"));
+      CompletableFuture<AppliedRecord> write =
+          leader.node.propose(RegisterStateMachine.put("a", "1"));
       CompletableFuture<Long> read = leader.node.readBarrier();
       assertThatThrownBy(() -> write.get(60, TimeUnit.SECONDS))
           .isInstanceOf(ExecutionException.class)
@@ -382,7 +383,7 @@ final class RaftNodeTest {
     try (TestCluster cluster = TestCluster.of(3, root)) {
       Member leader = cluster.awaitLeader();
       for (int i = 0; i < 100; i++) {
-        Applied applied = cluster.put("k", Integer.toString(i));
+        AppliedRecord applied = cluster.put("k", Integer.toString(i));
         assertThat(leader.node.readBarrier().get(60, TimeUnit.SECONDS))
             .isGreaterThanOrEqualTo(applied.index());
         assertThat(leader.machine.get("k")).isEqualTo(Integer.toString(i));

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ChangeSets;
-import dev.skein.state.ClusterMachine;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.Commit;
 import dev.skein.state.Limits;
 import dev.skein.state.SnapshotCodec;
@@ -164,7 +164,7 @@ class RaftStoreTest {
   }
 
   private void start(RaftMember member, List<RaftMember> bootstrap) throws IOException {
-    var machine = new ClusterMachine();
+    var machine = new ClusterStateMachine();
     var node =
         new RaftNode(
             new RaftConfig(

@@ -52,12 +52,12 @@ final class StorageTest {
       Member only = cluster.awaitLeader();
       cluster.put("log", "2");
 
-      RegisterMachine running = new RegisterMachine();
+      RegisterStateMachine running = new RegisterStateMachine();
       StoredState.readStored(cluster.directory(only.id.id()), running, cluster.keyring);
       assertThat(running.values()).isEqualTo(Map.of("snapshot", "1", "log", "2"));
 
       cluster.stopAll();
-      RegisterMachine stopped = new RegisterMachine();
+      RegisterStateMachine stopped = new RegisterStateMachine();
       StoredState.readStored(cluster.directory(only.id.id()), stopped, cluster.keyring);
       assertThat(stopped.values()).isEqualTo(running.values());
     }
@@ -66,7 +66,7 @@ final class StorageTest {
   @Test
   void aSnapshotOfANewerProgramIsNoDamage() throws Exception {
     try (TestCluster cluster = TestCluster.of(1, root)) {
-      cluster.putAndSnapshot(RegisterMachine.NEWER, "1");
+      cluster.putAndSnapshot(RegisterStateMachine.NEWER, "1");
       Member only = cluster.awaitLeader();
       cluster.stopAll();
       assertThatThrownBy(() -> cluster.start(only.id, List.of()))

@@ -34,7 +34,7 @@ final class TestCluster implements AutoCloseable {
   /// One running member.
   static final class Member {
     final RaftMember id;
-    final RegisterMachine machine = new RegisterMachine();
+    final RegisterStateMachine machine = new RegisterStateMachine();
     final List<String> events = new CopyOnWriteArrayList<>();
     final List<Throwable> failures = new CopyOnWriteArrayList<>();
     final RaftNode node;
@@ -207,13 +207,13 @@ final class TestCluster implements AutoCloseable {
   }
 
   /// Puts through the leader, retrying while there is none. Retrying a put is harmless here.
-  Applied put(String key, String value) {
+  AppliedRecord put(String key, String value) {
     long deadline = System.nanoTime() + PATIENCE.toNanos();
     while (true) {
       try {
         return awaitLeader()
             .node
-            .propose(RegisterMachine.put(key, value))
+            .propose(RegisterStateMachine.put(key, value))
             .get(60, TimeUnit.SECONDS);
       } catch (ExecutionException e) {
         if (!(e.getCause() instanceof StoreException) || System.nanoTime() > deadline) {

@@ -8,8 +8,8 @@ import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.state.Backup;
-import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.ratis.StoredState;
@@ -30,7 +30,7 @@ final class StoredObjects {
   static ClusterState ofManager(Path data) throws IOException {
     var wrapping = new IdentityStore(data.resolve("identity.pem")).wrappingKey();
     var keys = KeyFile.load(data.resolve("data-keys"), wrapping, new SecureRandom());
-    var machine = new ClusterMachine();
+    var machine = new ClusterStateMachine();
     StoredState.readStored(data.resolve("raft"), machine, keys);
     return machine.state();
   }

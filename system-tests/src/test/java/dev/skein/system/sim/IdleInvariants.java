@@ -2,7 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
@@ -24,7 +24,7 @@ import java.util.TreeSet;
 /// one of its tasks has changed since the last check. For services with a task on each node, a
 /// changed node counts too.
 final class IdleInvariants {
-  private Dirty changed = new Dirty();
+  private DirtyKeys changed = new DirtyKeys();
 
   /// Records what a commit changed.
   void committed(Commit commit) {
@@ -40,7 +40,7 @@ final class IdleInvariants {
         check(service, state);
       }
     }
-    changed = new Dirty();
+    changed = new DirtyKeys();
   }
 
   private static void check(Service service, ClusterState state) {

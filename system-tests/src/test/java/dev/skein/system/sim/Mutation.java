@@ -1,8 +1,8 @@
 package dev.skein.system.sim;
 
 import dev.skein.manager.capacity.rearrange.RearrangePlanner;
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.allocate.AllocatePlanner;
@@ -212,7 +212,7 @@ enum Mutation {
         : change;
   }
 
-  private static void impatient(ClusterState state, Dirty dirty, List<Change> changes) {
+  private static void impatient(ClusterState state, DirtyKeys dirty, List<Change> changes) {
     for (var id : dirty.tasks()) {
       var task = state.task(id);
       if (task != null && task.getStatus().getState() == TaskState.TASK_STATE_STARTING) {
@@ -233,11 +233,11 @@ enum Mutation {
   }
 
   /// Drops slots that are dirty only because a node changed.
-  private static Dirty withoutNodes(Dirty dirty, ClusterState state) {
+  private static DirtyKeys withoutNodes(DirtyKeys dirty, ClusterState state) {
     if (dirty.everything()) {
       return dirty;
     }
-    var passed = new Dirty();
+    var passed = new DirtyKeys();
     dirty.services().forEach(id -> passed.mark(new DirtyKey.OfService(id)));
     for (var slot : dirty.slots()) {
       var onChangedNode = false;
@@ -266,7 +266,7 @@ enum Mutation {
             });
   }
 
-  private static Plan toFirstNode(Planner real, ClusterState state, Dirty dirty, Instant now) {
+  private static Plan toFirstNode(Planner real, ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = real.plan(state, dirty, now);
     var first = state.nodes().isEmpty() ? "" : state.nodes().values().iterator().next().getId();
     return new Plan(
@@ -287,11 +287,11 @@ enum Mutation {
   }
 
   /// Passes on only newly waiting tasks, except when everything is dirty.
-  private static Dirty onlyNewIn(Dirty dirty, ClusterState state) {
+  private static DirtyKeys onlyNewIn(DirtyKeys dirty, ClusterState state) {
     if (dirty.everything()) {
       return dirty;
     }
-    var passed = new Dirty();
+    var passed = new DirtyKeys();
     for (var id : dirty.tasks()) {
       var task = state.task(id);
       if (task != null && !TaskStates.isTerminal(task.getStatus().getState())) {
@@ -354,7 +354,7 @@ enum Mutation {
     return ChangeSets.update(restored.build());
   }
 
-  private static void reapingStopped(ClusterState state, Dirty dirty, List<Change> changes) {
+  private static void reapingStopped(ClusterState state, DirtyKeys dirty, List<Change> changes) {
     for (var id : dirty.tasks()) {
       var task = state.task(id);
       if (task != null
@@ -366,7 +366,7 @@ enum Mutation {
   }
 
   private static Plan forgettingWhatWasDue(
-      Planner real, ClusterState state, Dirty dirty, Instant now) {
+      Planner real, ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = real.plan(state, dirty, now);
     var changes = new ArrayList<Change>();
     for (var change : plan.changes()) {
@@ -389,7 +389,7 @@ enum Mutation {
     }
   }
 
-  private static void removing(ClusterState state, Dirty dirty, List<Change> changes) {
+  private static void removing(ClusterState state, DirtyKeys dirty, List<Change> changes) {
     for (var id : dirty.nodes()) {
       var node = state.node(id);
       if (node != null && node.getSpec().getEphemeral() && !NodeStates.isDown(node)) {
@@ -398,7 +398,7 @@ enum Mutation {
     }
   }
 
-  private static void pruning(ClusterState state, Dirty dirty, List<Change> changes) {
+  private static void pruning(ClusterState state, DirtyKeys dirty, List<Change> changes) {
     for (var id : dirty.services()) {
       var service = state.service(id);
       var planned =
@@ -421,6 +421,6 @@ enum Mutation {
   }
 
   private interface Addition {
-    void add(ClusterState state, Dirty dirty, List<Change> changes);
+    void add(ClusterState state, DirtyKeys dirty, List<Change> changes);
   }
 }

@@ -12,7 +12,7 @@ import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.ViewsGrpc;
-import dev.skein.state.ClusterMachine;
+import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.WrappingKey;
@@ -253,7 +253,7 @@ final class AccessStoryTest {
     var disk = CLUSTER.node("m1").data();
     var random = new SecureRandom();
     var wrapping = WrappingKey.localFile(disk.resolve("wrapping.key"), random);
-    var state = new ClusterMachine();
+    var state = new ClusterStateMachine();
     StoredState.readStored(
         disk.resolve("raft"), state, KeyFile.load(disk.resolve("data-keys"), wrapping, random));
     var cluster = requireNonNull(state.state().cluster());

@@ -225,7 +225,7 @@ final class CrashStoryTest {
   /// The frozen leader reads these requests when it resumes, and still considers itself the leader.
   @Test
   @Order(5)
-  @ReleaseOnly(cheaper = "ReadRoundsTest", gateRows = "pause the leader")
+  @ReleaseOnly(cheaper = "ReadIndexTest", gateRows = "pause the leader")
   void aFrozenLeaderAnswersNothingFromBeforeWhenItThaws() throws Exception {
     var worker = CLUSTER.node("w1").id();
     for (var round = 1; round <= 3; round++) {

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// `swarm upgrade` with small tarballs whose launcher runs this checkout. `dist/test` uses the real
 /// packages.
-@ReleaseOnly(cheaper = {"UpgradeRoundTest", "InstallerTest", "InstallScriptTest"})
+@ReleaseOnly(cheaper = {"UpgradePlannerTest", "InstallerTest", "InstallScriptTest"})
 final class PackageStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(0);
 

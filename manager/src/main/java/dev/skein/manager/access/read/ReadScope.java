@@ -1,7 +1,7 @@
 package dev.skein.manager.access.read;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.ImageName;
 import dev.skein.model.Principals;

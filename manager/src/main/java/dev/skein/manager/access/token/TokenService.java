@@ -2,14 +2,14 @@ package dev.skein.manager.access.token;
 
 import com.google.protobuf.Empty;
 import dev.skein.manager.access.admission.TokenAdmission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.route.admission.CreateRouteAuthority;
 import dev.skein.manager.route.state.ApiPortSettings;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.ApiToken;
 import dev.skein.model.Credential;
 import dev.skein.model.Principals;
@@ -31,12 +31,12 @@ import java.util.function.Function;
 /// Makes and removes tokens, links and sessions. Only the leader can serve it. Thread-safe.
 public final class TokenService extends TokensGrpc.TokensImplBase {
   private final ClusterStore store;
-  private final Mutations mutations;
+  private final MutationExecutor mutations;
   private final SecureRandom random;
   private final InstantSource clock;
 
   public TokenService(
-      ClusterStore store, Mutations mutations, SecureRandom random, InstantSource clock) {
+      ClusterStore store, MutationExecutor mutations, SecureRandom random, InstantSource clock) {
     this.store = store;
     this.mutations = mutations;
     this.random = random;
@@ -45,8 +45,9 @@ public final class TokenService extends TokensGrpc.TokensImplBase {
 
   @Override
   public void getIndex(Empty request, StreamObserver<Version> observer) {
-    Answer.to(
-        observer, () -> Version.newBuilder().setIndex(Answer.await(store.read()).index()).build());
+    UnaryResponse.to(
+        observer,
+        () -> Version.newBuilder().setIndex(UnaryResponse.await(store.read()).index()).build());
   }
 
   @Override
@@ -69,18 +70,18 @@ public final class TokenService extends TokensGrpc.TokensImplBase {
   @Override
   public void endSession(Empty request, StreamObserver<Version> observer) {
     var end = new TokenAdmission.EndSession(Principals.CURRENT.get(), clock.instant());
-    Answer.to(observer, () -> mutations.commit(end).version());
+    UnaryResponse.to(observer, () -> mutations.commit(end).version());
   }
 
   @Override
   public void remove(RemoveTokenRequest request, StreamObserver<Version> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer, () -> mutations.commit(new TokenAdmission.Remove(request.getRef())).version());
   }
 
   private void issue(StreamObserver<CreatedToken> observer, Function<Credential, Mutation> change) {
     var credential = Credential.create(new IdSource(random).next(), random);
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var done = mutations.commit(change.apply(credential));

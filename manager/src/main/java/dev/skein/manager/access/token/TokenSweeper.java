@@ -1,8 +1,8 @@
 package dev.skein.manager.access.token;
 
 import dev.skein.manager.access.admission.TokenAdmission;
-import dev.skein.manager.duty.ThreadDuty;
-import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.leader.LeaderThread;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterStore;
 import io.grpc.StatusException;
@@ -12,7 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Removes the tokens that are of no more use. They grant nothing meanwhile.
-public final class TokenSweeper extends ThreadDuty {
+public final class TokenSweeper extends LeaderThread {
   private static final Logger LOG = LoggerFactory.getLogger(TokenSweeper.class);
   private static final Duration PERIOD = Duration.ofSeconds(10);
 
@@ -32,7 +32,7 @@ public final class TokenSweeper extends ThreadDuty {
       var removals = TokenAdmission.sweep(store.state(), now);
       try {
         if (!removals.isEmpty()) {
-          var _ = Answer.await(store.propose(ChangeSets.of(now, removals)));
+          var _ = UnaryResponse.await(store.propose(ChangeSets.of(now, removals)));
         }
       } catch (StatusException e) {
         LOG.debug("expired tokens stay until the next round: {}", e.getMessage());

@@ -1,7 +1,7 @@
 package dev.skein.manager.access.write;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.stack.state.Stacks;

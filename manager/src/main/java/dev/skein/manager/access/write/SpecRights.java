@@ -7,7 +7,7 @@ import static dev.skein.proto.v1.ShareKind.SHARE_KIND_PORT;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_SECRET;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_VOLUME;
 
-import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;

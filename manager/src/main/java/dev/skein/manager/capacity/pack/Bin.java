@@ -1,6 +1,6 @@
 package dev.skein.manager.capacity.pack;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.model.NodeStates;

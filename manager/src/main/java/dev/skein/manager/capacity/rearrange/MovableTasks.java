@@ -1,6 +1,6 @@
 package dev.skein.manager.capacity.rearrange;
 
-import dev.skein.manager.fact.FixedAddresses;
+import dev.skein.manager.network.FixedAddresses;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NamespaceAffinity;
 import dev.skein.manager.service.state.DisruptionBudget;

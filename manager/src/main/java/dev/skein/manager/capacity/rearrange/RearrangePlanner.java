@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.rearrange;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
@@ -47,7 +47,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
   private static final int AUTOMATIC_MOVES_AT_ONCE = 1;
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
     var lineages = dirty.lineages(state);
     for (var slot : dirty.slots()) {

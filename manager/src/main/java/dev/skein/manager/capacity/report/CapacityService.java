@@ -1,15 +1,15 @@
 package dev.skein.manager.capacity.report;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.capacity.pack.UsagePlan;
 import dev.skein.manager.capacity.usage.DemandReader;
 import dev.skein.manager.capacity.usage.UsageStore;
 import dev.skein.manager.capacity.usage.UsageSummary;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CapacityGrpc;
@@ -52,7 +52,7 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
   private final ClusterStore cluster;
   private final UsageStore usage;
   private final VolumeQueries questions;
-  private final Mutations mutations;
+  private final MutationExecutor mutations;
   private final IdSource ids;
   private final InstantSource clock;
 
@@ -73,7 +73,7 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
       ClusterStore cluster,
       UsageStore usage,
       VolumeQueries questions,
-      Mutations mutations,
+      MutationExecutor mutations,
       IdSource ids,
       InstantSource clock) {
     this.cluster = cluster;
@@ -86,7 +86,7 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
 
   @Override
   public void report(CapacityQuery query, StreamObserver<CapacityReport> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           var state = state();
@@ -105,12 +105,12 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
 
   @Override
   public void plan(ConsolidationQuery query, StreamObserver<Consolidation> observer) {
-    Answer.to(observer, () -> plan(query));
+    UnaryResponse.to(observer, () -> plan(query));
   }
 
   @Override
   public void consolidate(ConsolidationQuery query, StreamObserver<Consolidation> observer) {
-    Answer.to(
+    UnaryResponse.to(
         observer,
         () -> {
           Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
@@ -175,7 +175,7 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
   }
 
   private ClusterState state() throws StatusException, InterruptedException {
-    var state = Answer.await(cluster.read());
+    var state = UnaryResponse.await(cluster.read());
     if (!ReadScope.current(state).seesAll()) {
       throw Rejection.forbidden("capacity covers all stacks: it is for admins, and viewers of all");
     }

@@ -1,6 +1,6 @@
 package dev.skein.manager.capacity.report;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.volume.state.VolumeLocator;

@@ -1,6 +1,6 @@
 package dev.skein.manager.capacity.report;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.model.Quantity;
 import dev.skein.proto.v1.Node;
 import java.util.Optional;

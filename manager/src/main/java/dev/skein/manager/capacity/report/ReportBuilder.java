@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.report;
 
 import dev.skein.manager.capacity.usage.UsageSummary;
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.model.GoDuration;
 import dev.skein.model.Measure;

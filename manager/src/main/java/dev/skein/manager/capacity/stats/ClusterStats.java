@@ -1,6 +1,6 @@
 package dev.skein.manager.capacity.stats;
 
-import dev.skein.manager.duty.LeaderDuty;
+import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.session.dispatch.MeasurementListener;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.state.Limits;
@@ -16,7 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /// The resource usage that nodes last reported. Best effort: only the leader's memory holds it, a
 /// new leader begins with nothing, and old reports count as unknown. Thread-safe.
-public final class ClusterStats implements MeasurementListener, LeaderDuty {
+public final class ClusterStats implements MeasurementListener, LeaderRoutine {
   /// Maximum age of a node's report; older ones are dropped.
   public static final Duration FRESH = Duration.ofSeconds(10);
 

@@ -1,9 +1,9 @@
 package dev.skein.manager.capacity.usage;
 
 import dev.skein.manager.capacity.stats.ClusterStats;
-import dev.skein.manager.duty.LeaderDuty;
-import dev.skein.manager.duty.ManagerConfig;
-import dev.skein.manager.duty.ThreadDuty;
+import dev.skein.manager.leader.LeaderRoutine;
+import dev.skein.manager.leader.LeaderThread;
+import dev.skein.manager.leader.ManagerConfig;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.proto.v1.UsageRecordsGrpc;
 import dev.skein.state.ClusterStore;
@@ -52,8 +52,8 @@ public final class UsageCollector implements AutoCloseable {
     return store;
   }
 
-  public LeaderDuty recording(ClusterStats stats) {
-    return new ThreadDuty("usage-recorder") {
+  public LeaderRoutine recording(ClusterStats stats) {
+    return new LeaderThread("usage-recorder") {
       @Override
       protected void run() {
         var recorder = new UsageRecorder(store);
@@ -83,7 +83,7 @@ public final class UsageCollector implements AutoCloseable {
     return Duration.ofMillis(periodMillis - passed);
   }
 
-  private final class Copying extends ThreadDuty {
+  private final class Copying extends LeaderThread {
     private final ManagerChannels channels;
 
     Copying(ManagerChannels channels) {

@@ -2,8 +2,8 @@ package dev.skein.manager.capacity.usage;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Measure;
 import dev.skein.proto.v1.Service;
@@ -45,7 +45,8 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
 
   @Override
   public void read(UsageQuery query, StreamObserver<UsageHistory> observer) {
-    Answer.to(observer, () -> history(query, ReadScope.current(Answer.await(cluster.read()))));
+    UnaryResponse.to(
+        observer, () -> history(query, ReadScope.current(UnaryResponse.await(cluster.read()))));
   }
 
   UsageHistory history(UsageQuery query, ReadScope scope)
@@ -88,7 +89,7 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
 
   @Override
   public void copy(UsageInventory inventory, StreamObserver<UsageCopies> observer) {
-    Answer.to(observer, () -> inTurn(() -> new UsageReplication(store).answer(inventory)));
+    UnaryResponse.to(observer, () -> inTurn(() -> new UsageReplication(store).answer(inventory)));
   }
 
   private <T> T inTurn(Supplier<T> reading) throws Rejection, InterruptedException {

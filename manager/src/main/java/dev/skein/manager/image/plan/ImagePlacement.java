@@ -6,7 +6,7 @@ import static dev.skein.proto.v1.HolderState.HOLDER_STATE_FAILED;
 import static dev.skein.state.StoredImages.COPIES;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.model.Backoff;
 import dev.skein.model.ImageName;
 import dev.skein.model.NodeStates;
@@ -120,7 +120,7 @@ final class ImagePlacement {
   }
 
   private boolean isOver(Timestamp from, Duration length) {
-    var end = new Wait(Times.instant(from), length).end(now);
+    var end = new RecordedWait(Times.instant(from), length).end(now);
     if (now.isBefore(end)) {
       wake.accept(end);
     }

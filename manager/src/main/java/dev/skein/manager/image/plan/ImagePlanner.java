@@ -1,12 +1,12 @@
 package dev.skein.manager.image.plan;
 
 import dev.skein.manager.image.state.ImageReferences;
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.Wait;
-import dev.skein.manager.plan.Wake;
+import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.plan.Wakeup;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Image;
@@ -27,7 +27,7 @@ public final class ImagePlanner implements Planner {
   private static final Duration GATHER = Duration.ofSeconds(2);
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var images = state.objects(Kinds.IMAGE).values();
     var changes = new ArrayList<Change>();
     var wakes = new TreeSet<Instant>();
@@ -51,13 +51,15 @@ public final class ImagePlanner implements Planner {
       wakes.add(now.plus(GATHER));
     }
     return new Plan(
-        changes, wakes.stream().limit(1).map(at -> new Wake(new DirtyKey.OfImages(), at)).toList());
+        changes,
+        wakes.stream().limit(1).map(at -> new Wakeup(new DirtyKey.OfImages(), at)).toList());
   }
 
   /// Begins the grace time if need be. A clock that was wrong begins it again: nothing is removed
   /// early.
   private static boolean isExpired(Image.Builder image, Instant now, Set<Instant> wakes) {
-    if (!image.hasUnusedSince() || Wait.isImpossible(Times.instant(image.getUnusedSince()), now)) {
+    if (!image.hasUnusedSince()
+        || RecordedWait.isImpossible(Times.instant(image.getUnusedSince()), now)) {
       image.setUnusedSince(Times.timestamp(now));
     }
     var end = Times.instant(image.getUnusedSince()).plus(StoredImages.GRACE);

@@ -1,9 +1,9 @@
 package dev.skein.manager.image.service;
 
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.image.admission.ImageAdmission;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.BlobDigests;
@@ -34,10 +34,10 @@ import java.util.Objects;
 /// the images. Only the leader can serve it. Each call blocks its own virtual thread.
 public final class ImageRecordsService extends ImageRecordsGrpc.ImageRecordsImplBase {
   private final ClusterStore store;
-  private final Mutations mutations;
+  private final MutationExecutor mutations;
   private final InstantSource clock;
 
-  public ImageRecordsService(ClusterStore store, Mutations mutations, InstantSource clock) {
+  public ImageRecordsService(ClusterStore store, MutationExecutor mutations, InstantSource clock) {
     this.store = store;
     this.mutations = mutations;
     this.clock = clock;
@@ -45,23 +45,23 @@ public final class ImageRecordsService extends ImageRecordsGrpc.ImageRecordsImpl
 
   @Override
   public void getIndex(StateIndexRequest request, StreamObserver<Version> observer) {
-    Answer.to(observer, () -> Version.newBuilder().setIndex(read().index()).build());
+    UnaryResponse.to(observer, () -> Version.newBuilder().setIndex(read().index()).build());
   }
 
   @Override
   public void record(Image image, StreamObserver<Version> observer) {
     var commit = new ImageAdmission.Commit(image, Caller.current().nodeId(), clock.instant());
-    Answer.to(observer, () -> commit(read(), commit).version());
+    UnaryResponse.to(observer, () -> commit(read(), commit).version());
   }
 
   @Override
   public void remove(ImageRef request, StreamObserver<ImageRemoval> observer) {
-    Answer.to(observer, () -> removal(new ImageAdmission.Remove(request)));
+    UnaryResponse.to(observer, () -> removal(new ImageAdmission.Remove(request)));
   }
 
   @Override
   public void prune(BlobDigests request, StreamObserver<ImageRemoval> observer) {
-    Answer.to(observer, () -> removal(new ImageAdmission.Prune(request.getDigestsList())));
+    UnaryResponse.to(observer, () -> removal(new ImageAdmission.Prune(request.getDigestsList())));
   }
 
   /// The service for all nodes.
@@ -84,7 +84,7 @@ public final class ImageRecordsService extends ImageRecordsGrpc.ImageRecordsImpl
       public void reportHolding(
           HoldingReport report, StreamObserver<HoldingReportResponse> observer) {
         var nodeId = Caller.current().nodeId();
-        Answer.to(
+        UnaryResponse.to(
             observer,
             () -> {
               var _ = commit(read(), new ImageAdmission.Report(report, nodeId, clock.instant()));
@@ -95,15 +95,15 @@ public final class ImageRecordsService extends ImageRecordsGrpc.ImageRecordsImpl
   }
 
   private ClusterState read() throws StatusException, InterruptedException {
-    return Answer.await(store.read());
+    return UnaryResponse.await(store.read());
   }
 
   /// Writes nothing to the log if the mutation would not change the state.
-  private Mutations.Done commit(ClusterState state, Mutation.WithRules mutation)
+  private MutationExecutor.Done commit(ClusterState state, Mutation.WithRules mutation)
       throws StatusException, InterruptedException {
     var admitted = mutation.decide(state);
     return admitted.changes().isEmpty()
-        ? new Mutations.Done(state.index(), admitted)
+        ? new MutationExecutor.Done(state.index(), admitted)
         : mutations.commit(mutation);
   }
 

@@ -1,8 +1,8 @@
 package dev.skein.manager.plan.allocate;
 
-import dev.skein.manager.fact.FixedAddresses;
-import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.network.FixedAddresses;
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
@@ -44,16 +44,17 @@ public final class AddressPlanner implements Planner {
   /// Tasks of a service that get addresses per round.
   private static final int TASKS_PER_ROUND = 2_000;
 
-  private final Map<Addresses.Range, Integer> cursors = new HashMap<>();
+  private final Map<AddressAllocator.Range, Integer> cursors = new HashMap<>();
   // Services that lacked an address with these claims.
   private final Set<String> starved = new TreeSet<>();
   private PersistentMap<String> claims = PersistentMap.empty();
   private List<Network> leaving = List.of();
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round =
-        new Round(state, now, new Addresses(state, cursors), new HashSet<>(), Plan.builder());
+        new Round(
+            state, now, new AddressAllocator(state, cursors), new HashSet<>(), Plan.builder());
     for (var id : toLookAt(state, dirty)) {
       var service = state.service(id);
       starved.remove(id);
@@ -75,7 +76,7 @@ public final class AddressPlanner implements Planner {
     return round.plan.build();
   }
 
-  private Set<String> toLookAt(ClusterState state, Dirty dirty) {
+  private Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
     if (claims != state.claims() || !dirty.nodes().isEmpty() || dirty.stacks()) {
       claims = state.claims();
@@ -95,7 +96,7 @@ public final class AddressPlanner implements Planner {
   private record Round(
       ClusterState state,
       Instant now,
-      Addresses addresses,
+      AddressAllocator addresses,
       Set<String> released,
       Plan.Builder plan) {
     /// Returns whether there were enough addresses.
@@ -105,7 +106,7 @@ public final class AddressPlanner implements Planner {
       var endpoint = service.getEndpoint().toBuilder();
       try {
         setVirtualIps(service.getSpec(), endpoint);
-      } catch (Addresses.Unavailable unavailable) {
+      } catch (AddressAllocator.Unavailable unavailable) {
         reasons.put(service.getSpecVersion(), unavailable.reason());
       }
       if (!endpoint.getVirtualIpsList().equals(service.getEndpoint().getVirtualIpsList())) {
@@ -135,7 +136,7 @@ public final class AddressPlanner implements Planner {
 
     /// A service keeps its virtual IP for as long as it is in the network.
     private void setVirtualIps(ServiceSpec spec, Endpoint.Builder endpoint)
-        throws Addresses.Unavailable {
+        throws AddressAllocator.Unavailable {
       var missing = new ArrayList<String>();
       if (spec.getEndpointSpec().getMode() != EndpointMode.ENDPOINT_MODE_DNSRR) {
         missing.addAll(Networks.overlays(spec.getTaskTemplate()));
@@ -169,7 +170,7 @@ public final class AddressPlanner implements Planner {
           }
           try {
             attach(task, Revisions.template(service, task.getSpecVersion()));
-          } catch (Addresses.Unavailable unavailable) {
+          } catch (AddressAllocator.Unavailable unavailable) {
             reasons.put(task.getSpecVersion(), unavailable.reason());
           }
         }
@@ -187,7 +188,7 @@ public final class AddressPlanner implements Planner {
       }
     }
 
-    private void attach(Task task, TaskSpec spec) throws Addresses.Unavailable {
+    private void attach(Task task, TaskSpec spec) throws AddressAllocator.Unavailable {
       var networkIds = Networks.overlays(spec);
       if (!networkIds.isEmpty()) {
         plan.update(

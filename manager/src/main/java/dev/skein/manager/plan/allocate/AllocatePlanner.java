@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.allocate;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
@@ -23,7 +23,7 @@ public final class AllocatePlanner implements Planner {
   private static final int RELEASED_PER_ROUND = 4_000;
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     var ports = new PublishedPorts(state);
     for (var id : toLookAt(state, dirty)) {
@@ -38,7 +38,7 @@ public final class AllocatePlanner implements Planner {
   /// The services to examine. A changed service may have freed ports, so all that wait for ports
   /// are examined with it. A new task of a waiting service must be told the reason, and a service
   /// with ports may have more tasks to release than fit into one round.
-  private static Set<String> toLookAt(ClusterState state, Dirty dirty) {
+  private static Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
     var lineages = dirty.lineages(state);
     for (var slot : dirty.slots()) {

@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.allocate;
 
-import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.ContainerAttachment;
 import dev.skein.proto.v1.ContainerNetwork;
@@ -21,12 +21,12 @@ final class ContainerAttachments {
 
   private final Node node;
   private final ClusterState state;
-  private final Addresses addresses;
+  private final AddressAllocator addresses;
 
   /// How many more addresses the node may take, by network.
   private final Map<String, Long> shares = new HashMap<>();
 
-  private ContainerAttachments(Node node, ClusterState state, Addresses addresses) {
+  private ContainerAttachments(Node node, ClusterState state, AddressAllocator addresses) {
     this.node = node;
     this.state = state;
     this.addresses = addresses;
@@ -34,7 +34,7 @@ final class ContainerAttachments {
 
   /// One answer for each request of the node, while there is room. Earlier answers stay as they
   /// are.
-  static List<ContainerAttachment> of(Node node, ClusterState state, Addresses addresses) {
+  static List<ContainerAttachment> of(Node node, ClusterState state, AddressAllocator addresses) {
     var earlier = new HashMap<ContainerNetwork, ContainerAttachment>();
     node.getContainerAttachmentsList().forEach(each -> earlier.put(each.getRequest(), each));
     var requests = node.getDescription().getContainerNetworksList();
@@ -65,13 +65,13 @@ final class ContainerAttachments {
       var id = network.getId();
       var claim = Claims.in(id, request.getContainerId());
       if (!addresses.isFree(claim)) {
-        throw new Addresses.Unavailable(
+        throw new AddressAllocator.Unavailable(
             "the container is already in network " + request.getTarget());
       }
       takeShare(network);
       answer.setAttachment(addresses.take(List.of(id)).getFirst());
       addresses.claim(claim);
-    } catch (Addresses.Unavailable unavailable) {
+    } catch (AddressAllocator.Unavailable unavailable) {
       answer.setRefusal(unavailable.reason());
     }
     return answer.build();
@@ -79,13 +79,13 @@ final class ContainerAttachments {
 
   /// A worker gets an address only while it has fewer than remain free, so it can't use them up.
   /// A manager could do that with a service anyway.
-  private void takeShare(Network network) throws Addresses.Unavailable {
+  private void takeShare(Network network) throws AddressAllocator.Unavailable {
     if (node.getSpec().getRole() == NodeRole.NODE_ROLE_MANAGER) {
       return;
     }
     long share = shares.computeIfAbsent(network.getId(), _ -> share(network));
     if (share <= 0) {
-      throw new Addresses.Unavailable(
+      throw new AddressAllocator.Unavailable(
           "network %s has too few free addresses: a worker's one-off containers get at most half of them; use a larger subnet"
               .formatted(network.getSpec().getName()));
     }
@@ -101,28 +101,28 @@ final class ContainerAttachments {
     return Math.ceilDiv(addresses.countFree(network, enough) - held, 2);
   }
 
-  private Network network(ContainerNetwork request) throws Addresses.Unavailable {
+  private Network network(ContainerNetwork request) throws AddressAllocator.Unavailable {
     if (request.getNamesCount() > NAMES_MAX
         || !request.getNamesList().stream().allMatch(Networks::isName)) {
-      throw new Addresses.Unavailable(
+      throw new AddressAllocator.Unavailable(
           "a container may have %d names in a network, of letters, digits, '-', '_' and '.'"
               .formatted(NAMES_MAX));
     }
     var found = NetworkCatalog.matching(state, request.getTarget());
     if (found.size() != 1) {
-      throw new Addresses.Unavailable(
+      throw new AddressAllocator.Unavailable(
           "network " + request.getTarget() + (found.isEmpty() ? " not found" : " is ambiguous"));
     }
     var spec = found.getFirst().getSpec();
     if (!spec.getAttachable()) {
-      throw new Addresses.Unavailable(
+      throw new AddressAllocator.Unavailable(
           "network %s is not manually attachable: create it with --attachable"
               .formatted(spec.getName()));
     }
     var needed =
         Networks.isEncrypted(spec) ? Networks.ENCRYPTION_CAPABILITY : Networks.OVERLAY_CAPABILITY;
     if (Networks.lack(node.getDescription(), needed) != null) {
-      throw new Addresses.Unavailable(
+      throw new AddressAllocator.Unavailable(
           "network %s needs the capability %s: `skein info` says why this node lacks it"
               .formatted(spec.getName(), needed));
     }

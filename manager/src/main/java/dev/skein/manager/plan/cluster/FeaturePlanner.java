@@ -1,10 +1,10 @@
 package dev.skein.manager.plan.cluster;
 
-import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.fact.Upgrades;
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 public record FeaturePlanner(int program) implements Planner {
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     var cluster = state.cluster();
     if (cluster != null

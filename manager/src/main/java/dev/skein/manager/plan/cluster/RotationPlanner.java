@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.cluster;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.model.Roots;
@@ -17,7 +17,7 @@ import java.time.Instant;
 /// A node that is away holds the rotation up until it returns or is removed.
 public final class RotationPlanner implements Planner {
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     var cluster = state.cluster();
     if (cluster != null

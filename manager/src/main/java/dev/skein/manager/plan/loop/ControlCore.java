@@ -1,16 +1,16 @@
 package dev.skein.manager.plan.loop;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.Wait;
-import dev.skein.manager.plan.Wake;
+import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.plan.Wakeup;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
-import dev.skein.state.Outcome;
 import dev.skein.state.Resync;
 import dev.skein.state.WatchEvent;
 import java.time.Duration;
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 /// their commits were passed to [#observe]. Owned by one thread.
 public final class ControlCore {
   /// Maximum lead of an earlier leader's clock that this leader adopts, to keep tasks in order.
-  static final Duration CLOCK_SKEW_MAX = Wait.AHEAD_MAX;
+  static final Duration CLOCK_SKEW_MAX = RecordedWait.AHEAD_MAX;
 
   /// Slots examined per round. The planners change fewer on average, or their own changes would
   /// leave no time for others.
@@ -45,7 +45,7 @@ public final class ControlCore {
   private final TreeMap<Instant, List<DirtyKey>> alarms = new TreeMap<>();
   private final Map<DirtyKey, Instant> alarmOf = new HashMap<>();
   private ClusterState state;
-  private Dirty dirty;
+  private DirtyKeys dirty;
   private final SlotBacklog backlog = new SlotBacklog();
   private final SizeGuard sizes = new SizeGuard();
   // The latest time written by an earlier leader; null once [#time] has used it.
@@ -60,7 +60,7 @@ public final class ControlCore {
   public ControlCore(List<Planner> planners, ClusterState state) {
     this.planners = List.copyOf(planners);
     this.state = state;
-    this.dirty = Dirty.everythingIn(state);
+    this.dirty = DirtyKeys.everythingIn(state);
     this.newest = newestIn(state);
   }
 
@@ -81,7 +81,7 @@ public final class ControlCore {
   /// Starts again from a state with everything to be examined, when commits may have been missed.
   public void startOver(ClusterState after) {
     state = after;
-    dirty = Dirty.everythingIn(after);
+    dirty = DirtyKeys.everythingIn(after);
     backlog.clear();
     newest = newestIn(after);
   }
@@ -122,7 +122,7 @@ public final class ControlCore {
       return List.of();
     }
     var changed = dirty;
-    dirty = new Dirty();
+    dirty = new DirtyKeys();
     changed.markSlotsOfNodes(state);
     backlog.addAll(changed.slots());
     changed.limitSlots(backlog.take(SLOTS_PER_ROUND));
@@ -134,7 +134,7 @@ public final class ControlCore {
       if (!plan.changes().isEmpty()) {
         var applied =
             working.apply(working.index() + 1, List.of(ChangeSets.of(now, plan.changes())));
-        if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var message)) {
+        if (applied.outcomes().getFirst() instanceof ChangeOutcome.Conflict(var message)) {
           throw new IllegalStateException(
               planner.getClass().getSimpleName() + " made an invalid plan: " + message);
         }
@@ -162,7 +162,7 @@ public final class ControlCore {
     }
   }
 
-  private void setAlarm(Wake wake) {
+  private void setAlarm(Wakeup wake) {
     var earlier = alarmOf.get(wake.key());
     if (earlier != null && !wake.at().isBefore(earlier)) {
       return;

@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.reap;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.service.state.Slot;
@@ -36,7 +36,7 @@ public final class ReapPlanner implements Planner {
   public static final Duration ORPHAN_AFTER = Duration.ofHours(24);
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
     for (var id : dirty.nodes()) {
       round.reapNode(id);
@@ -56,7 +56,7 @@ public final class ReapPlanner implements Planner {
 
   /// The slots to examine. A changed cluster may have a new history limit for all slots; a changed
   /// service may have ended an update of its own.
-  private static Set<Slot> slotsToReap(ClusterState state, Dirty dirty) {
+  private static Set<Slot> slotsToReap(ClusterState state, DirtyKeys dirty) {
     var slots = LinkedHashSet.<Slot>newLinkedHashSet(dirty.slots().size());
     // The iterations of a job share the history of their place.
     dirty.slots().forEach(slot -> slots.add(slot.place()));
@@ -203,7 +203,7 @@ public final class ReapPlanner implements Planner {
     }
 
     /// The services that may be finished: those that changed, lost a task or are being removed.
-    Set<String> servicesToReap(Dirty dirty) {
+    Set<String> servicesToReap(DirtyKeys dirty) {
       var ids = new HashSet<>(removedOfService.keySet());
       ids.addAll(dirty.services());
       for (var slot : dirty.slots()) {

@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.reap;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.stack.state.Stacks;
@@ -30,7 +30,7 @@ public final class VersionPlanner implements Planner {
   private Set<String> ofDefinitions = Set.of();
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var removals = new TreeMap<String, Change>();
     if (dirty.superseded() || !dirty.services().isEmpty()) {
       for (var kind : List.of(Kinds.SECRET, Kinds.CONFIG)) {

@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.TaskStates;
@@ -48,7 +48,7 @@ final class ClusterOccupancy {
   /// Moves on to another state.
   ///
   /// @param dirty contains every task that differs between the last state and this one
-  void moveTo(ClusterState next, Dirty dirty) {
+  void moveTo(ClusterState next, DirtyKeys dirty) {
     roomMade = dirty.everything();
     if (dirty.everything()) {
       state = ClusterState.empty();

@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.NodePaths;
 import dev.skein.model.Ports;
@@ -31,7 +31,7 @@ public final class PlacementReasons {
   public PlacementReasons(ClusterState state) {
     this.state = state;
     this.affinity = new SharedVolumeAffinity(state);
-    occupancy.moveTo(state, Dirty.everythingIn(state));
+    occupancy.moveTo(state, DirtyKeys.everythingIn(state));
   }
 
   /// The nodes that refuse the task, each with its first refusing filter; at most [#NODES_MAX]. A

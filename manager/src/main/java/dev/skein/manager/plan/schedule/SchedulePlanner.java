@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.FairShare;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
@@ -62,7 +62,7 @@ public final class SchedulePlanner implements Planner {
   private @Nullable NodeOrder order;
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     occupancy.moveTo(state, dirty);
     if (dirty.everything()) {
       order = null;
@@ -82,7 +82,7 @@ public final class SchedulePlanner implements Planner {
 
   /// The waiting groups of changed services and slots; all groups when a node may have become
   /// suitable.
-  private SortedSet<NodeUse.Group> groups(Dirty dirty) {
+  private SortedSet<NodeUse.Group> groups(DirtyKeys dirty) {
     if (dirty.volumeJobs() || !dirty.nodes().isEmpty() || occupancy.roomMade()) {
       return new TreeSet<>(occupancy.waiting());
     }

@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;

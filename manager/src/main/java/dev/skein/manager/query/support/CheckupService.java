@@ -2,7 +2,7 @@ package dev.skein.manager.query.support;
 
 import com.google.protobuf.Empty;
 import dev.skein.manager.member.RaftMetrics;
-import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CheckupGrpc;
@@ -36,13 +36,13 @@ public final class CheckupService extends CheckupGrpc.CheckupImplBase {
       var heard = peers.stream().filter(peer -> Boolean.TRUE.equals(peer.reachable())).count();
       pong.setMembers(peers.size()).setMembersHeard((int) heard);
     }
-    Answer.to(caller, () -> pong.setTime(Times.timestamp(clock.instant())).build());
+    UnaryResponse.to(caller, () -> pong.setTime(Times.timestamp(clock.instant())).build());
   }
 
   @Override
   public void deliver(NodeReport report, StreamObserver<Empty> caller) {
     if (reports.deliver(Caller.current().nodeId(), report)) {
-      Answer.to(caller, Empty::getDefaultInstance);
+      UnaryResponse.to(caller, Empty::getDefaultInstance);
     } else {
       caller.onError(
           Status.NOT_FOUND.withDescription("nobody waits for this report").asException());

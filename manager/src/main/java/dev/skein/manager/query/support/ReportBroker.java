@@ -1,7 +1,7 @@
 package dev.skein.manager.query.support;
 
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.manager.session.feed.RequestBroker;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -32,7 +32,8 @@ public final class ReportBroker extends ReportsGrpc.ReportsImplBase {
 
   @Override
   public void get(ReportRequest request, StreamObserver<NodeReport> caller) {
-    Answer.to(caller, () -> request.getNodeId().equals(nodeId) ? own.apply(request) : ask(request));
+    UnaryResponse.to(
+        caller, () -> request.getNodeId().equals(nodeId) ? own.apply(request) : ask(request));
   }
 
   NodeReport ask(ReportRequest request) throws StatusException, InterruptedException {
@@ -41,10 +42,10 @@ public final class ReportBroker extends ReportsGrpc.ReportsImplBase {
             request.getNodeId(),
             id -> DispatcherMessage.newBuilder().setReportRequest(request.toBuilder().setId(id)));
     try {
-      if (!Answer.await(asked.sent())) {
+      if (!UnaryResponse.await(asked.sent())) {
         throw Rejection.notFound("it has no session with the leader");
       }
-      return asked.reply().get(Answer.SECONDS_MAX, TimeUnit.SECONDS);
+      return asked.reply().get(UnaryResponse.SECONDS_MAX, TimeUnit.SECONDS);
     } catch (TimeoutException | ExecutionException e) {
       throw Rejection.notFound(
           "it has a session, but sends no report: it hangs or runs an older version");

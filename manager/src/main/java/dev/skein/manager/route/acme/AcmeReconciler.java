@@ -1,6 +1,6 @@
 package dev.skein.manager.route.acme;
 
-import dev.skein.manager.duty.ThreadDuty;
+import dev.skein.manager.leader.LeaderThread;
 import dev.skein.model.Proxies;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AcmeConfig;
@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 
 /// Runs the [AcmeOrderSteps] that the [AcmeSchedule] finds due, a few at once. An order that waits
 /// for the CA has no thread.
-public final class AcmeReconciler extends ThreadDuty {
+public final class AcmeReconciler extends LeaderThread {
   private static final Logger LOG = LoggerFactory.getLogger(AcmeReconciler.class);
   private static final int AT_ONCE = 4;
   private static final Instant RUNNING = Instant.MAX;

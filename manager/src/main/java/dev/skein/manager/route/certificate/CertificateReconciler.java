@@ -1,6 +1,6 @@
 package dev.skein.manager.route.certificate;
 
-import dev.skein.manager.duty.ThreadDuty;
+import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.member.ca.CertificateFile;
 import dev.skein.manager.member.ca.RouteIssuer;
 import dev.skein.manager.route.state.ApiPortSettings;
@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
 
 /// Takes the steps of [CertificatePlan] while this manager leads. It makes its keys on a thread of
 /// its own, so the control loop does not wait for them.
-public final class CertificateReconciler extends ThreadDuty {
+public final class CertificateReconciler extends LeaderThread {
 
   /// Serialized bytes after which a batch is committed: about 200 certificates.
   private static final int BATCH_BYTES = Limits.BYTES_PER_SET / 4;

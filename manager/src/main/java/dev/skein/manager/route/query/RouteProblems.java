@@ -1,6 +1,6 @@
 package dev.skein.manager.route.query;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.route.state.CertificateStatus.Health;
 import dev.skein.manager.route.state.ClusterRoutes;

@@ -211,7 +211,7 @@ public final class CallerInterceptor implements ServerInterceptor {
     try {
       var certificate = (X509Certificate) session.getPeerCertificates()[0];
       var subject = subject(session, certificate);
-      var valid = Validity.objection(certificate, clock.instant()) == null;
+      var valid = CertificateValidity.objection(certificate, clock.instant()) == null;
       return new Caller(
           subject.nodeId(), subject.role(), valid ? null : certificate.getNotAfter().toInstant());
     } catch (SSLPeerUnverifiedException e) {

@@ -3,9 +3,9 @@ package dev.skein.manager.service.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.fact.FixedAddresses;
-import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.network.FixedAddresses;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;

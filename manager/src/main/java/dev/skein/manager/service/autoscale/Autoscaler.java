@@ -1,8 +1,8 @@
 package dev.skein.manager.service.autoscale;
 
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.stats.ClusterStats;
-import dev.skein.manager.duty.ThreadDuty;
+import dev.skein.manager.leader.LeaderThread;
 import dev.skein.state.ClusterStore;
 import io.grpc.StatusException;
 import java.time.Duration;
@@ -14,20 +14,20 @@ import org.slf4j.LoggerFactory;
 /// Scales services while this manager leads: a virtual thread that asks [AutoscaleCore] every
 /// second, and at once when a client waits for a service without replicas. Its changes pass the
 /// same admission as those of users.
-public final class Autoscaler extends ThreadDuty {
+public final class Autoscaler extends LeaderThread {
   /// Time between two decisions. Nodes report about half as often.
   static final Duration PERIOD = Duration.ofSeconds(1);
 
   private static final Logger LOG = LoggerFactory.getLogger(Autoscaler.class);
 
   private final ClusterStore store;
-  private final Mutations mutations;
+  private final MutationExecutor mutations;
   private final ClusterStats stats;
   private final InstantSource clock;
 
   /// @param clock must not jump
   public Autoscaler(
-      ClusterStore store, Mutations mutations, ClusterStats stats, InstantSource clock) {
+      ClusterStore store, MutationExecutor mutations, ClusterStats stats, InstantSource clock) {
     super("autoscaler");
     this.store = store;
     this.mutations = mutations;

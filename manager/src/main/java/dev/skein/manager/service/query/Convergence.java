@@ -1,6 +1,6 @@
 package dev.skein.manager.service.query;
 
-import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
@@ -145,7 +145,7 @@ public final class Convergence {
         request.hasObserved() ? now.minus(Times.duration(request.getObserved())) : Instant.EPOCH;
     for (var task : running) {
       var began = Times.instant(task.getRunningSince());
-      if (began.isAfter(since) && !Wait.isImpossible(began, now)) {
+      if (began.isAfter(since) && !RecordedWait.isImpossible(began, now)) {
         since = began;
       }
     }

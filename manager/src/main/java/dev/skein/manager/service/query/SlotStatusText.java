@@ -1,6 +1,6 @@
 package dev.skein.manager.service.query;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.ServicePorts;

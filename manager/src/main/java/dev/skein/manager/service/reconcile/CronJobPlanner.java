@@ -1,10 +1,10 @@
 package dev.skein.manager.service.reconcile;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.service.state.JobRuns;
@@ -28,7 +28,7 @@ public final class CronJobPlanner implements Planner {
   public static final int RUNS_MAX = 10;
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     for (var id : dirty.services()) {
       var service = state.service(id);
@@ -49,7 +49,7 @@ public final class CronJobPlanner implements Planner {
     }
     var seenTo = Times.instant(job.getJobStatus().getScheduledAt());
     var due = cron.last(seenTo, now);
-    if (Wait.isImpossible(seenTo, now)) {
+    if (RecordedWait.isImpossible(seenTo, now)) {
       // Due times count from now on; otherwise the job would not run until that future time.
       var again = job.toBuilder();
       again.getJobStatusBuilder().setScheduledAt(Times.timestamp(now));

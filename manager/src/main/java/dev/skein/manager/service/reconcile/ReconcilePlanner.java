@@ -1,7 +1,7 @@
 package dev.skein.manager.service.reconcile;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.FairShare;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
@@ -64,7 +64,7 @@ public final class ReconcilePlanner implements Planner {
   }
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var ids = whole(state, dirty);
     if (!heldBack.isEmpty()) {
       if (WAITING_MAX - state.taskCountWithoutNode() >= ROOM_MIN) {
@@ -94,7 +94,7 @@ public final class ReconcilePlanner implements Planner {
 
   /// The services to examine as a whole. A changed slot that is still filled does not affect their
   /// number of slots, unless it completed and another slot of its job may run.
-  private static Set<String> whole(ClusterState state, Dirty dirty) {
+  private static Set<String> whole(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
     var lineages = dirty.lineages(state);
     for (var slot : dirty.slots()) {

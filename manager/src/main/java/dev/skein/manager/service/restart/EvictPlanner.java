@@ -1,7 +1,7 @@
 package dev.skein.manager.service.restart;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
@@ -65,7 +65,7 @@ public final class EvictPlanner implements Planner {
   }
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     if (dirty.everything()) {
       held.clear();
     }
@@ -78,7 +78,7 @@ public final class EvictPlanner implements Planner {
     return round.plan.build();
   }
 
-  private Set<Slot> toLookAt(ClusterState state, Dirty dirty) {
+  private Set<Slot> toLookAt(ClusterState state, DirtyKeys dirty) {
     if (held.isEmpty() && awaiting.isEmpty() && dirty.services().isEmpty()) {
       return dirty.slots();
     }

@@ -1,11 +1,11 @@
 package dev.skein.manager.service.restart;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
@@ -38,7 +38,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
   public static final Duration PREDECESSOR_WAIT_MAX = Duration.ofMinutes(1);
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, dirty.lineages(state), now);
     for (var slot : toLookAt(state, dirty)) {
       round.lookAtPlace(slot);
@@ -48,7 +48,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
 
   /// The changed slots, and those with an ended or delayed task of a changed service: its restart
   /// policy may be new.
-  private static Set<Slot> toLookAt(ClusterState state, Dirty dirty) {
+  private static Set<Slot> toLookAt(ClusterState state, DirtyKeys dirty) {
     if (dirty.services().isEmpty() || dirty.everything()) {
       return dirty.slots();
     }
@@ -199,7 +199,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       if (lineage.hasOneStoppingBeside(task, state)) {
         var patience =
             Defaults.stopGracePeriod(service.of(task).getTask()).plus(PREDECESSOR_WAIT_MAX);
-        var waitUntil = new Wait(Times.instant(task.getCreatedAt()), patience).end(now);
+        var waitUntil = new RecordedWait(Times.instant(task.getCreatedAt()), patience).end(now);
         if (now.isBefore(waitUntil)) {
           plan.wake(new DirtyKey.OfSlot(slot), waitUntil);
           return;
@@ -220,7 +220,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       }
       var createdAt = Times.instant(task.getCreatedAt());
       var delay = Duration.between(createdAt, Times.instant(task.getStartAfter()));
-      var startAt = new Wait(createdAt, delay).end(now);
+      var startAt = new RecordedWait(createdAt, delay).end(now);
       if (!now.isBefore(startAt)) {
         return false;
       }

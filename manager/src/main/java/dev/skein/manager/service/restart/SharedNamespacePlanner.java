@@ -1,6 +1,6 @@
 package dev.skein.manager.service.restart;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
@@ -38,7 +38,7 @@ public final class SharedNamespacePlanner implements Planner {
   }
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     dirty.tasks().stream().filter(id -> !ownerNames(state, id).isEmpty()).forEach(joiners::add);
     joiners.removeIf(id -> ownerNames(state, id).isEmpty());
     var leaving = new TreeSet<String>();

@@ -1,6 +1,6 @@
 package dev.skein.manager.service.update;
 
-import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.JobRuns;
@@ -192,7 +192,7 @@ final class RolloutProgress {
       return true;
     }
     return TaskStates.isRunning(task)
-        ? isPast(new Wait(Times.instant(task.getRunningSince()), afterRunning).end(now))
+        ? isPast(new RecordedWait(Times.instant(task.getRunningSince()), afterRunning).end(now))
         : isPast(rollout.deadline(Times.instant(task.getCreatedAt())));
   }
 

@@ -1,11 +1,11 @@
 package dev.skein.manager.service.update;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.route.state.ClusterRoutes;
@@ -48,7 +48,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
   private static final int REPLACED_PER_ROUND = 1_000;
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
     for (var id : toLookAt(state, dirty)) {
       var service = state.service(id);
@@ -63,7 +63,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
   }
 
   /// Changed services, and those with a changed slot that are being updated or have to be.
-  private static Set<String> toLookAt(ClusterState state, Dirty dirty) {
+  private static Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
     if (!dirty.nodes().isEmpty()) {
       // A progress deadline counts from when some node has been up.
@@ -150,7 +150,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
     /// back, all failures of the revision count.
     private Instant begunAt(Service service) {
       var begunAt = Times.instant(service.getUpdateStatus().getStartedAt());
-      return Wait.isImpossible(begunAt, now) ? Instant.EPOCH : begunAt;
+      return RecordedWait.isImpossible(begunAt, now) ? Instant.EPOCH : begunAt;
     }
 
     private void report(Service service, UpdateStatus.Builder status) {

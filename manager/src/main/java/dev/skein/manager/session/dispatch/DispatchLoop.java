@@ -1,6 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.ChangeSet;
@@ -285,7 +285,7 @@ public final class DispatchLoop {
   }
 
   private static ProposalOutcome outcome(Throwable failure) {
-    var cause = Answer.unwrapped(failure);
+    var cause = UnaryResponse.unwrapped(failure);
     return switch (cause) {
       case StoreException.ConflictException conflict ->
           new ProposalOutcome.Conflicting(String.valueOf(conflict.getMessage()));

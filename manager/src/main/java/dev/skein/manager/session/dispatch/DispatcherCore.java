@@ -1,11 +1,11 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.fact.Upgrades;
 import dev.skein.manager.image.session.ImageSyncNotifier;
 import dev.skein.manager.route.session.RoutingFeed;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkFeed;
+import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.manager.volume.session.VolumeFeed;
 import dev.skein.model.Defaults;
 import dev.skein.model.Roots;
@@ -39,8 +39,8 @@ import org.jspecify.annotations.Nullable;
 
 /// The leader's decisions about worker sessions: `(event, now)` to effects. It has no thread, clock
 /// or I/O, so it runs in a simulator as on a manager. It decides when sessions begin and end, and
-/// passes each event to the parts that it concerns: [Reports] takes what agents send,
-/// [Sessions] what they get, and each [NodeFeed] handles one feature's messages.
+/// passes each event to the parts that it concerns: [ReportHandler] takes what agents send,
+/// [SessionTable] what they get, and each [NodeFeed] handles one feature's messages.
 ///
 /// A commit costs only what it changes: unaffected nodes and services are not examined. `now` must
 /// come from a clock that never jumps, or live nodes would count as dead. Not thread-safe: one
@@ -49,14 +49,14 @@ public final class DispatcherCore {
 
   private final String selfNodeId;
   private final IdSource ids;
-  private final Sessions sessions = new Sessions();
-  private final Reports reports;
-  private final Drains drains;
+  private final SessionTable sessions = new SessionTable();
+  private final ReportHandler reports;
+  private final ConnectionDrains drains;
   private final MeshTable mesh;
   private final NetworkFeed networks;
   private final RoutingFeed routing;
   private final VolumeFeed volumes;
-  private final Presence presence;
+  private final HeartbeatMonitor heartbeats;
   private final List<NodeFeed> feeds;
 
   private ClusterState state;
@@ -74,8 +74,8 @@ public final class DispatcherCore {
     this.ids = ids;
     this.state = state;
     timing = timing(state);
-    reports = new Reports(sessions, state, timing.period());
-    presence = new Presence(state, timing, standstill, sessions::warn, now);
+    reports = new ReportHandler(sessions, state, timing.period());
+    heartbeats = new HeartbeatMonitor(state, timing, standstill, sessions::warn, now);
     mesh = new MeshTable(state);
     networks =
         new NetworkFeed(
@@ -86,7 +86,7 @@ public final class DispatcherCore {
     volumes = new VolumeFeed(sessions, state);
     // A node gets the messages of one event in this order.
     feeds = List.of(routing, volumes, new ImageSyncNotifier(sessions));
-    drains = new Drains(state, mesh, networks, sessions::mayBeSignalled, now);
+    drains = new ConnectionDrains(state, mesh, networks, sessions::mayBeSignalled, now);
     managers = managers(state);
   }
 
@@ -111,10 +111,10 @@ public final class DispatcherCore {
     if (problem != null) {
       return refuse(session, Status.Code.INVALID_ARGUMENT, problem, now);
     }
-    if (!presence.admits(nodeId, now)) {
+    if (!heartbeats.admits(nodeId, now)) {
       var reason =
           "the node has opened %d sessions in a row: wait %s for the next"
-              .formatted(Presence.SESSIONS_AT_ONCE, timing.period());
+              .formatted(HeartbeatMonitor.SESSIONS_AT_ONCE, timing.period());
       return refuse(session, Status.Code.RESOURCE_EXHAUSTED, reason, now);
     }
     var earlier = sessions.of(nodeId);
@@ -125,9 +125,9 @@ public final class DispatcherCore {
     opened.featureLevel = hello.getDescription().getFeatureLevel();
     opened.hasRoutes = servesRoutes(opened);
     sessions.open(opened);
-    presence.opened(nodeId, hello.getAddr(), now);
+    heartbeats.opened(nodeId, hello.getAddr(), now);
     if (hello.getShutdown()) {
-      presence.shutsDown(nodeId);
+      heartbeats.shutsDown(nodeId);
     }
     described(nodeId, hello.getDescription());
     sessions.accept(opened, timing.period());
@@ -153,7 +153,7 @@ public final class DispatcherCore {
   }
 
   private void described(String nodeId, NodeDescription told) {
-    reports.described(nodeId, told, description -> presence.described(nodeId, description));
+    reports.described(nodeId, told, description -> heartbeats.described(nodeId, description));
   }
 
   /// An agent sent a message. Ignored if its session has ended.
@@ -162,7 +162,7 @@ public final class DispatcherCore {
     if (from == null) {
       return List.of();
     }
-    presence.heard(from.nodeId, now);
+    heartbeats.heard(from.nodeId, now);
     try {
       handle(from, message, now);
     } catch (StatusException refused) {
@@ -191,9 +191,9 @@ public final class DispatcherCore {
       }
       case LEAVING -> {
         if (message.getLeaving().getShutdown()) {
-          presence.shutsDown(from.nodeId);
+          heartbeats.shutsDown(from.nodeId);
         } else {
-          presence.left(from.nodeId);
+          heartbeats.left(from.nodeId);
           drains.gone(from.nodeId);
         }
       }
@@ -209,7 +209,7 @@ public final class DispatcherCore {
     var ended = sessions.get(session);
     if (ended != null) {
       drop(ended);
-      presence.closed(ended.nodeId, inOrder, now);
+      heartbeats.closed(ended.nodeId, inOrder, now);
       if (inOrder) {
         drains.gone(ended.nodeId);
       }
@@ -249,7 +249,7 @@ public final class DispatcherCore {
           end(session, Status.Code.UNAVAILABLE, "the manager has to begin again", now);
         }
         for (var node : state.nodes().values()) {
-          presence.expect(node, now);
+          heartbeats.expect(node, now);
         }
         drains.begin(state, now);
       }
@@ -259,7 +259,7 @@ public final class DispatcherCore {
 
   /// A proposal ended.
   public List<DispatchEffect> proposed(long proposal, ProposalOutcome outcome, Instant now) {
-    if (!presence.proposed(proposal, outcome, now)) {
+    if (!heartbeats.proposed(proposal, outcome, now)) {
       reports.proposed(proposal, outcome, now);
       if (!(outcome instanceof ProposalOutcome.Committed)) {
         feeds.forEach(feed -> feed.proposalFailed(proposal, now));
@@ -270,7 +270,7 @@ public final class DispatcherCore {
 
   /// Handles deadlines that have passed.
   public List<DispatchEffect> tick(Instant now) {
-    for (var nodeId : presence.tick(now, Upgrades.restarting(state))) {
+    for (var nodeId : heartbeats.tick(now, Upgrades.restarting(state))) {
       drains.gone(nodeId);
       var session = sessions.of(nodeId);
       if (session != null) {
@@ -285,7 +285,7 @@ public final class DispatcherCore {
   public @Nullable Instant wakeAt() {
     var first =
         Times.earlier(
-            Times.earlier(presence.wakeAt(), drains.wakeAt()),
+            Times.earlier(heartbeats.wakeAt(), drains.wakeAt()),
             Times.earlier(mesh.wakeAt(), reports.wakeAt()));
     for (var feed : feeds) {
       first = Times.earlier(first, feed.wakeAt());
@@ -325,7 +325,7 @@ public final class DispatcherCore {
     var after = change.after();
     var session = sessions.of(change.id());
     if (after == null) {
-      presence.forget(change.id());
+      heartbeats.forget(change.id());
       reports.forget(change.id());
       drains.gone(change.id());
       if (session != null) {
@@ -336,7 +336,7 @@ public final class DispatcherCore {
             now);
       }
     } else if (before == null) {
-      presence.expect(after, now);
+      heartbeats.expect(after, now);
     } else if (session != null
         && (!before.getSpec().equals(after.getSpec())
             || before.getRole() != after.getRole()
@@ -369,7 +369,7 @@ public final class DispatcherCore {
   private void clusterChanged() {
     var period = timing.period();
     timing = timing(state);
-    presence.timing(timing);
+    heartbeats.timing(timing);
     reports.period(timing.period());
     if (!period.equals(timing.period())) {
       // Agents learn the period when a session is accepted; accept again to change it.
@@ -410,7 +410,7 @@ public final class DispatcherCore {
 
   private void end(NodeSession session, Status.Code code, String reason, Instant now) {
     drop(session);
-    presence.closed(session.nodeId, false, now);
+    heartbeats.closed(session.nodeId, false, now);
     sessions.add(new DispatchEffect.End(session.key, code, reason));
   }
 
@@ -432,7 +432,7 @@ public final class DispatcherCore {
     feeds.forEach(feed -> feed.flush(now));
     sessions.assignChanges(state);
     reports.write(sessions::nextProposal, now);
-    presence
+    heartbeats
         .writes(state, now, sessions::nextProposal)
         .forEach((number, set) -> sessions.add(new DispatchEffect.Propose(number, set)));
     return sessions.takeEffects();

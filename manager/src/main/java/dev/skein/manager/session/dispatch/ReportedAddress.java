@@ -1,6 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ClusterState;
 import java.net.InetAddress;
@@ -37,7 +37,7 @@ public final class ReportedAddress {
 
   private static String notOfNode(String text) {
     return "\"%s\" is not the address of a node: give an IPv4 or IPv6 address"
-        .formatted(new Intake().line("address", text, Intake.HOSTNAME_CHARS));
+        .formatted(new ReportSanitizer().line("address", text, ReportSanitizer.HOSTNAME_CHARS));
   }
 
   /// Every node connects to every manager, so one at a loopback address has no node elsewhere.

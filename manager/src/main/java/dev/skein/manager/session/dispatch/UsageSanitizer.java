@@ -1,6 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.ServiceTraffic;
@@ -11,7 +11,7 @@ import java.util.function.Predicate;
 /// Validates and limits the resource usage that a node reports. Not thread-safe.
 ///
 /// @param intake collects the remarks
-record UsageSanitizer(Intake intake) {
+record UsageSanitizer(ReportSanitizer intake) {
   /// @param isTask whether a task belongs to the node
   /// @param isService whether a service exists
   NodeStats stats(NodeStats told, Predicate<String> isTask, Predicate<String> isService) {
@@ -72,7 +72,7 @@ record UsageSanitizer(Intake intake) {
   }
 
   private double rate(String what, double told) {
-    if (!(told >= 0 && told <= Intake.AMOUNT)) {
+    if (!(told >= 0 && told <= ReportSanitizer.AMOUNT)) {
       intake.remark("%s %s per second", told, what);
       return 0;
     }

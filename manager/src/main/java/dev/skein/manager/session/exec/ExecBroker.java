@@ -3,13 +3,13 @@ package dev.skein.manager.session.exec;
 import com.google.protobuf.Empty;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.duty.LeaderDuty;
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.leader.LeaderRoutine;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.model.Features;
@@ -46,7 +46,7 @@ import org.slf4j.LoggerFactory;
 
 /// Connects a manager's call of `Exec.Run` with the node of its task. The leader invites the node
 /// in its session, and only that node may answer, once. Thread-safe.
-public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDuty {
+public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRoutine {
   /// Commands at once on one node. With its log streams they stay below its limit of calls.
   static final int NODE_RUNS_MAX = 128;
 
@@ -101,7 +101,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
 
   @Override
   public void locate(CopyRequest request, StreamObserver<CopyRequest> client) {
-    Answer.to(client, () -> locate(request));
+    UnaryResponse.to(client, () -> locate(request));
   }
 
   private CopyRequest locate(CopyRequest request) throws StatusException, InterruptedException {

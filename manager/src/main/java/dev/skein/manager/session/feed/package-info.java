@@ -2,7 +2,8 @@
 ///
 /// A feature implements [dev.skein.manager.session.feed.NodeFeed], acts through
 /// [dev.skein.manager.session.feed.FeedOutput], and validates what nodes report with
-/// [dev.skein.manager.session.feed.Intake]. This package imports neither the dispatcher nor a feed.
+/// [dev.skein.manager.session.feed.ReportSanitizer]. This package imports neither the dispatcher
+/// nor a feed.
 @NullMarked
 package dev.skein.manager.session.feed;
 

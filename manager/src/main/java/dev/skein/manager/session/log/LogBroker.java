@@ -3,7 +3,7 @@ package dev.skein.manager.session.log;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.dispatch.DispatchListener;
-import dev.skein.manager.session.feed.Assignment;
+import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -144,7 +144,7 @@ public final class LogBroker implements DispatchListener {
       Leadership current, ClusterState now, LogCall call, Iterable<Task> tasks, boolean later) {
     var byNode = new TreeMap<String, List<Task>>();
     for (var task : tasks) {
-      if (call.wants(task) && Assignment.isAssigned(task) && call.ask(task)) {
+      if (call.wants(task) && AssignmentBuilder.isAssigned(task) && call.ask(task)) {
         byNode.computeIfAbsent(task.getNodeId(), ignored -> new ArrayList<>()).add(task);
       }
     }
@@ -329,7 +329,7 @@ public final class LogBroker implements DispatchListener {
         for (var change : commit.changes()) {
           if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, _, var after)
               && after != null
-              && Assignment.isAssigned(after)) {
+              && AssignmentBuilder.isAssigned(after)) {
             appeared.computeIfAbsent(after.getServiceId(), id -> new ArrayList<>()).add(after);
           } else if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)
               && before != null

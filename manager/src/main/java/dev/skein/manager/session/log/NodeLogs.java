@@ -1,7 +1,7 @@
 package dev.skein.manager.session.log;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.PublishLogsMessage;
@@ -82,7 +82,7 @@ final class NodeLogs {
       if (source == null) {
         return Status.PERMISSION_DENIED.withDescription("not a task that was asked for");
       }
-      if (!Intake.isTime(line.getTimestamp())) {
+      if (!ReportSanitizer.isTime(line.getTimestamp())) {
         return Status.INVALID_ARGUMENT.withDescription("a line without a time");
       }
       if (!line.getPartial() && !line.hasEndOffset()) {
@@ -98,7 +98,8 @@ final class NodeLogs {
     if (!message.getWarning().isEmpty() || message.getStartsCount() > 0) {
       var told =
           LogsResponse.newBuilder()
-              .setWarning(new Intake().line("warning", message.getWarning(), WARNING_CHARS))
+              .setWarning(
+                  new ReportSanitizer().line("warning", message.getWarning(), WARNING_CHARS))
               .addAllStarts(message.getStartsList());
       // Ask for more only once this is sent, or a node could fill the memory with such messages.
       call.client.add(told.build(), named.isEmpty() ? more : () -> {});

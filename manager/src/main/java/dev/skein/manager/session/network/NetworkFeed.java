@@ -1,6 +1,6 @@
 package dev.skein.manager.session.network;
 
-import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.session.network.NetworkMembers.MemberKey;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
@@ -40,7 +40,7 @@ public final class NetworkFeed {
   private final Map<String, Subscriber> subscribers = new TreeMap<>();
   private final Map<String, NetworkRoster> changed = new TreeMap<>();
   // The updates being built, by node.
-  private final Map<String, NetworkParts> updates = new TreeMap<>();
+  private final Map<String, NetworkUpdateBuilder> updates = new TreeMap<>();
   // What the rosters hold for each service, and for each task or node.
   private final Map<String, Map<MemberKey, NetworkService>> services = new HashMap<>();
   private final Map<String, Map<MemberKey, NetworkEndpoint>> endpoints = new HashMap<>();
@@ -65,7 +65,7 @@ public final class NetworkFeed {
   /// Starts over from a state, without subscribers.
   public void reset(ClusterState from) {
     state = from;
-    peers = PeerClaims.peers(state);
+    peers = PeerAddressConflicts.peers(state);
     Stream.of(rosters, subscribers, services, endpoints).forEach(Map::clear);
     state.services().keys().forEach(this::refreshService);
     new TreeSet<>(state.claims().values()).forEach(this::refreshHolder);
@@ -197,7 +197,7 @@ public final class NetworkFeed {
 
   private void refreshPeers() {
     var before = peers;
-    peers = PeerClaims.peers(state);
+    peers = PeerAddressConflicts.peers(state);
     for (var id : differences(before, peers)) {
       subscribers.keySet().forEach(nodeId -> tellPeer(nodeId, id));
     }
@@ -255,8 +255,8 @@ public final class NetworkFeed {
 
   // ---- Sending
 
-  private NetworkParts update(String nodeId) {
-    return updates.computeIfAbsent(nodeId, _ -> new NetworkParts());
+  private NetworkUpdateBuilder update(String nodeId) {
+    return updates.computeIfAbsent(nodeId, _ -> new NetworkUpdateBuilder());
   }
 
   private void tell(String nodeId, String networkId, NetworkRoster roster) {

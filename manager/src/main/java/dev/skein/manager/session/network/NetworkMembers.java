@@ -1,6 +1,6 @@
 package dev.skein.manager.session.network;
 
-import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;

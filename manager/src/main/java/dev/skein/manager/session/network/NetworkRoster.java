@@ -64,16 +64,16 @@ final class NetworkRoster {
     return services.isEmpty() && endpointsOfNode.isEmpty();
   }
 
-  void writeAll(Network network, NetworkParts update) {
+  void writeAll(Network network, NetworkUpdateBuilder update) {
     update.room(id, network.getSerializedSize()).setNetwork(network);
     write(services.keySet(), endpoints.keySet(), update);
   }
 
-  void writeChanges(NetworkParts update) {
+  void writeChanges(NetworkUpdateBuilder update) {
     write(changedServices, changedEndpoints, update);
   }
 
-  private void write(Set<String> serviceIds, Set<String> endpointIds, NetworkParts update) {
+  private void write(Set<String> serviceIds, Set<String> endpointIds, NetworkUpdateBuilder update) {
     for (var each : serviceIds) {
       var service = services.get(each);
       if (service == null) {

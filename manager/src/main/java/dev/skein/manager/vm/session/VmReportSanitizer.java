@@ -1,6 +1,6 @@
 package dev.skein.manager.vm.session;
 
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.ImageName;
 import dev.skein.model.Mounts;
 import dev.skein.proto.v1.KeptDisk;
@@ -12,7 +12,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 
-/// As [Intake], for what nodes say about virtual machines.
+/// As [ReportSanitizer], for what nodes say about virtual machines.
 public final class VmReportSanitizer {
   private static final int NAME_CHARS = 64;
   private static final int MACHINE_TYPES = 128;
@@ -21,7 +21,7 @@ public final class VmReportSanitizer {
 
   private VmReportSanitizer() {}
 
-  public static VmSupport support(Intake intake, VmSupport told) {
+  public static VmSupport support(ReportSanitizer intake, VmSupport told) {
     return VmSupport.newBuilder()
         .setAccelerator(known(told.getAccelerator()))
         .setQemuVersion(name(intake, told.getQemuVersion()))
@@ -32,7 +32,7 @@ public final class VmReportSanitizer {
   }
 
   /// One disk of each image comes first, so that the limit leaves images in use.
-  public static List<KeptDisk> disks(Intake intake, List<KeptDisk> told) {
+  public static List<KeptDisk> disks(ReportSanitizer intake, List<KeptDisk> told) {
     var images = new HashSet<String>();
     var ranked = new LinkedHashSet<KeptDisk>();
     told.stream().filter(disk -> images.add(disk.getImage())).forEach(ranked::add);
@@ -57,7 +57,7 @@ public final class VmReportSanitizer {
     return taken;
   }
 
-  public static VmStatus status(Intake intake, VmStatus told) {
+  public static VmStatus status(ReportSanitizer intake, VmStatus told) {
     var hardware = told.getHardware();
     return VmStatus.newBuilder()
         .setAccelerator(known(told.getAccelerator()))
@@ -80,14 +80,14 @@ public final class VmReportSanitizer {
         : told;
   }
 
-  private static List<String> names(Intake intake, List<String> told, int max) {
+  private static List<String> names(ReportSanitizer intake, List<String> told, int max) {
     if (told.size() > max) {
       intake.remark("%d of QEMU's names left out", told.size() - max);
     }
     return told.stream().limit(max).map(each -> name(intake, each)).toList();
   }
 
-  private static String name(Intake intake, String told) {
+  private static String name(ReportSanitizer intake, String told) {
     return intake.line("name of QEMU's", told, NAME_CHARS);
   }
 }

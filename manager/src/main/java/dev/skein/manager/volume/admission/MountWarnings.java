@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.admission;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.AnonymousVolumes;

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.backup;
 
-import dev.skein.manager.duty.ThreadDuty;
-import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.RepositoryHealth;
@@ -19,7 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Has a node check each repository when that is due, one at a time, and records the result.
-public final class RepositoryChecker extends ThreadDuty {
+public final class RepositoryChecker extends LeaderThread {
   private static final Logger LOG = LoggerFactory.getLogger(RepositoryChecker.class);
 
   /// This also lets the nodes open their sessions with a new leader.
@@ -73,7 +73,8 @@ public final class RepositoryChecker extends ThreadDuty {
     var now = clock.instant();
     var checked =
         latest.toBuilder().setCheckedAt(Times.timestamp(now)).setCheckError(error).build();
-    Answer.await(store.propose(ChangeSets.of(now, ChangeSets.update(Kinds.REPOSITORY, checked))));
+    UnaryResponse.await(
+        store.propose(ChangeSets.of(now, ChangeSets.update(Kinds.REPOSITORY, checked))));
     return checked;
   }
 }

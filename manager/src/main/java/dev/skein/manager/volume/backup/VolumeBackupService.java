@@ -1,10 +1,10 @@
 package dev.skein.manager.volume.backup;
 
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.plan.BackupPlanner;
 import dev.skein.manager.volume.plan.VolumeJobRules;
@@ -55,7 +55,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   private static final Duration INVENTORY_PATIENCE = Duration.ofSeconds(5);
 
   private final ClusterStore store;
-  private final Mutations mutations;
+  private final MutationExecutor mutations;
   private final VolumeQueries questions;
   private final RemoteRepository visits;
   private final RepositoryChecker checker;
@@ -65,7 +65,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   /// @param nodeId this manager's
   public VolumeBackupService(
       ClusterStore store,
-      Mutations mutations,
+      MutationExecutor mutations,
       VolumeQueries questions,
       String nodeId,
       IdSource ids,
@@ -82,7 +82,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   @Override
   public void saveRepository(
       SaveRepositoryRequest request, StreamObserver<SavedRepository> caller) {
-    Answer.to(caller, () -> save(request));
+    UnaryResponse.to(caller, () -> save(request));
   }
 
   private SavedRepository save(SaveRepositoryRequest request)
@@ -122,12 +122,12 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   @Override
   public void listSnapshots(SnapshotQuery query, StreamObserver<SnapshotList> caller) {
     var names = query.getName().isEmpty() ? List.<String>of() : List.of(query.getName());
-    Answer.to(caller, () -> visits.list(readAsAdmin(), query.getRepository(), names));
+    UnaryResponse.to(caller, () -> visits.list(readAsAdmin(), query.getRepository(), names));
   }
 
   @Override
   public void checkRepository(SnapshotQuery query, StreamObserver<Repository> caller) {
-    Answer.to(
+    UnaryResponse.to(
         caller,
         () -> {
           var state = readAsAdmin();
@@ -141,7 +141,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
 
   @Override
   public void forgetSnapshot(ForgetSnapshotRequest request, StreamObserver<VolumeSnapshot> caller) {
-    Answer.to(
+    UnaryResponse.to(
         caller,
         () -> {
           var state = readAsAdmin();
@@ -168,7 +168,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
 
   @Override
   public void backup(BackupVolumeRequest request, StreamObserver<VolumeJobList> caller) {
-    Answer.to(
+    UnaryResponse.to(
         caller,
         () -> {
           var state = readAsAdmin();
@@ -221,7 +221,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
 
   @Override
   public void restore(RestoreVolumeRequest request, StreamObserver<VolumeJobList> caller) {
-    Answer.to(caller, () -> restore(request));
+    UnaryResponse.to(caller, () -> restore(request));
   }
 
   private VolumeJobList restore(RestoreVolumeRequest request)
@@ -291,6 +291,6 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
 
   private ClusterState readAsAdmin() throws StatusException, InterruptedException {
     Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
-    return Answer.await(store.read());
+    return UnaryResponse.await(store.read());
   }
 }

@@ -1,10 +1,10 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.Wake;
+import dev.skein.manager.plan.Wakeup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.Repositories;
@@ -44,8 +44,8 @@ public record BackupPlanner(IdSource ids) implements Planner {
   private static final int JOBS_LEFT = 1_000;
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
-    var wakes = new ArrayList<Wake>();
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
+    var wakes = new ArrayList<Wakeup>();
     var names = new HashSet<String>();
     for (var id : dirty.services()) {
       var service = state.service(id);
@@ -53,7 +53,7 @@ public record BackupPlanner(IdSource ids) implements Planner {
       var next = cron == null ? null : cron.next(now);
       if (service != null && next != null) {
         names.add(service.getSpec().getName());
-        wakes.add(new Wake(new DirtyKey.OfService(id), next));
+        wakes.add(new Wakeup(new DirtyKey.OfService(id), next));
       }
     }
     if (names.isEmpty()) {
@@ -74,7 +74,7 @@ public record BackupPlanner(IdSource ids) implements Planner {
           continue;
         }
         if (changes.size() >= room || mustWait(state, node, group, due, now)) {
-          wakes.add(new Wake(new DirtyKey.OfService(service.getId()), now.plus(RETRY)));
+          wakes.add(new Wakeup(new DirtyKey.OfService(service.getId()), now.plus(RETRY)));
         } else {
           changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job(state, rules, service, group, now)));
         }

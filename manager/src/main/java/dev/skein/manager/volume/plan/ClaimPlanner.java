@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.service.state.Slot;
@@ -49,7 +49,7 @@ public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner
   private record Key(String service, String volume) {}
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     var uses = uses(state, dirty);
     if (!uses.isEmpty() || !dirty.nodes().isEmpty()) {
@@ -155,7 +155,7 @@ public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner
   }
 
   /// For each volume of the changed slots, the node on which each slot uses it now.
-  private static Map<Key, Map<Integer, String>> uses(ClusterState state, Dirty dirty) {
+  private static Map<Key, Map<Integer, String>> uses(ClusterState state, DirtyKeys dirty) {
     var uses = new LinkedHashMap<Key, Map<Integer, String>>();
     for (var id : dirty.services()) {
       var service = state.service(id);
@@ -209,7 +209,7 @@ public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner
   }
 
   /// A node's description tells when a task has written to an anonymous volume.
-  private static Set<Slot> changedSlots(ClusterState state, Dirty dirty) {
+  private static Set<Slot> changedSlots(ClusterState state, DirtyKeys dirty) {
     var slots = new LinkedHashSet<>(dirty.slots());
     for (var id : dirty.nodes()) {
       if (withData(state, id).stream().anyMatch(AnonymousVolumes::isName)) {

@@ -1,7 +1,7 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.rpc.Rejection;
@@ -66,7 +66,7 @@ public final class DrainPlanner implements Planner {
   }
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     draining.addAll(dirty.nodes());
     draining.removeIf(id -> !isDrained(state.node(id)));
@@ -149,7 +149,7 @@ public final class DrainPlanner implements Planner {
 
   /// Whether the changes may have given a group a target, or ended what kept it from moving. A
   /// machine can migrate only once it runs.
-  private boolean mayHaveFreed(ClusterState state, Dirty dirty) {
+  private boolean mayHaveFreed(ClusterState state, DirtyKeys dirty) {
     return dirty.volumeJobs()
         || dirty.cluster()
         || !dirty.nodes().isEmpty()

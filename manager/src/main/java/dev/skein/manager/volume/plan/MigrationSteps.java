@@ -2,7 +2,7 @@ package dev.skein.manager.volume.plan;
 
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
-import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -33,7 +33,7 @@ final class MigrationSteps {
     var task = Objects.requireNonNull(state.task(job.getTaskId()));
     var phase = job.getPhase();
     if (phase == VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING) {
-      var end = new Wait(Times.instant(job.getPhaseSince()), timeLimit(job, task)).end(now);
+      var end = new RecordedWait(Times.instant(job.getPhaseSince()), timeLimit(job, task)).end(now);
       if (now.isBefore(end)) {
         plan.wake(new DirtyKey.OfVolumeJobs(), end);
       } else {

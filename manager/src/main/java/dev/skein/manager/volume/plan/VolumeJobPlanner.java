@@ -6,12 +6,12 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
@@ -61,7 +61,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
   private static final String SPARED = "waiting for the missing replicas of service ";
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
     if (dirty.volumeJobs() || !dirty.nodes().isEmpty()) {
       state.objects(Kinds.VOLUME_JOB).values().forEach(round::followHeirs);
@@ -387,7 +387,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
 
     /// Whether a wait is over; if not, asks for a round at its end.
     private boolean isPast(Instant from, Duration length) {
-      var end = new Wait(from, length).end(now);
+      var end = new RecordedWait(from, length).end(now);
       if (length.isZero() || !now.isBefore(end)) {
         return true;
       }

@@ -1,10 +1,10 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.volume.state.ClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Times;
@@ -43,7 +43,7 @@ public final class VolumeJobReaper implements Planner {
   private record Subject(String owner, String volume, int slot) {}
 
   @Override
-  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     var jobs = state.objects(Kinds.VOLUME_JOB);
     if (jobs.isEmpty() || !(dirty.volumeJobs() || dirty.cluster() || !dirty.nodes().isEmpty())) {
@@ -64,7 +64,7 @@ public final class VolumeJobReaper implements Planner {
       if (isAwaited(state, job) || (isLatest && (isUsed || ++unused <= UNUSED_MAX))) {
         continue;
       }
-      var end = new Wait(Times.instant(job.getPhaseSince()), HISTORY).end(now);
+      var end = new RecordedWait(Times.instant(job.getPhaseSince()), HISTORY).end(now);
       if (++history <= HISTORY_MAX && now.isBefore(end)) {
         plan.wake(new DirtyKey.OfVolumeJobs(), end);
       } else {

@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.vm.plan.MigrationRules;

@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.query;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.volume.plan.DrainPlanner;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;

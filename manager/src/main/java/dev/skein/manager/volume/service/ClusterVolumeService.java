@@ -2,14 +2,14 @@ package dev.skein.manager.volume.service;
 
 import com.google.protobuf.Empty;
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
-import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.stack.StackBinds;
 import dev.skein.manager.vm.admission.DiskWarnings;
@@ -63,7 +63,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   private static final int JOBS_LISTED_MAX = 1_000;
 
   private final ClusterStore store;
-  private final Mutations mutations;
+  private final MutationExecutor mutations;
   private final VolumeQueries questions;
   private final Supplier<Map<String, VolumeProgress>> progress;
   private final IdSource ids;
@@ -72,7 +72,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   /// @param progress by the jobs' ids; may block
   public ClusterVolumeService(
       ClusterStore store,
-      Mutations mutations,
+      MutationExecutor mutations,
       VolumeQueries questions,
       Supplier<Map<String, VolumeProgress>> progress,
       IdSource ids,
@@ -87,7 +87,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   @Override
   public void list(ClusterVolumeQuery query, StreamObserver<ClusterVolumeList> caller) {
-    Answer.to(caller, () -> list(query));
+    UnaryResponse.to(caller, () -> list(query));
   }
 
   private ClusterVolumeList list(ClusterVolumeQuery query)
@@ -117,12 +117,12 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   @Override
   public void queryBinds(BindQuery query, StreamObserver<BindReport> caller) {
-    Answer.to(caller, () -> new StackBinds(read(), questions).answer(query));
+    UnaryResponse.to(caller, () -> new StackBinds(read(), questions).answer(query));
   }
 
   @Override
   public void move(MoveVolumeRequest request, StreamObserver<VolumeJobList> caller) {
-    Answer.to(caller, () -> move(request));
+    UnaryResponse.to(caller, () -> move(request));
   }
 
   private VolumeJobList move(MoveVolumeRequest request)
@@ -150,7 +150,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   @Override
   public void migrate(MigrateTaskRequest request, StreamObserver<VolumeJobList> caller) {
-    Answer.to(caller, () -> migrate(request));
+    UnaryResponse.to(caller, () -> migrate(request));
   }
 
   private VolumeJobList migrate(MigrateTaskRequest request)
@@ -219,7 +219,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   @Override
   public void listJobs(VolumeJobQuery query, StreamObserver<VolumeJobList> caller) {
-    Answer.to(caller, () -> jobs(query.getId()));
+    UnaryResponse.to(caller, () -> jobs(query.getId()));
   }
 
   private VolumeJobList jobs(String ref) throws StatusException, InterruptedException {
@@ -261,7 +261,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   @Override
   public void cancelJob(VolumeJobQuery query, StreamObserver<VolumeJobList> caller) {
-    Answer.to(
+    UnaryResponse.to(
         caller,
         () -> jobs(mutations.commit(new Cancel(query.getId(), clock.instant())).admitted().id()));
   }
@@ -277,14 +277,14 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   @Override
   public void discard(DiscardVolumeRequest request, StreamObserver<Empty> caller) {
     var question = VolumeQuestion.newBuilder().setDiscard(request.getId());
-    Answer.to(caller, () -> askAsAdmin(request.getNode(), question));
+    UnaryResponse.to(caller, () -> askAsAdmin(request.getNode(), question));
   }
 
   @Override
   public void recover(RecoverVolumeRequest request, StreamObserver<Empty> caller) {
     var question = VolumeQuestion.newBuilder();
     question.getRecoverBuilder().setId(request.getId()).setName(request.getName());
-    Answer.to(caller, () -> askAsAdmin(request.getNode(), question));
+    UnaryResponse.to(caller, () -> askAsAdmin(request.getNode(), question));
   }
 
   private Empty askAsAdmin(String node, VolumeQuestion.Builder question)
@@ -304,6 +304,6 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   }
 
   private ClusterState read() throws StatusException, InterruptedException {
-    return Answer.await(store.read());
+    return UnaryResponse.await(store.read());
   }
 }

@@ -1,9 +1,9 @@
 package dev.skein.manager.volume.service;
 
 import dev.skein.manager.capacity.rearrange.MovableTasks;
-import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.mutation.Admitted;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;

@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.service;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;

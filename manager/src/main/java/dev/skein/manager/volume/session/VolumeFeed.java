@@ -5,7 +5,7 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.feed.Assignment;
+import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkMembers;
@@ -291,7 +291,7 @@ public final class VolumeFeed implements NodeFeed {
     order.setTargetDataAddr(target == null ? "" : NetworkMembers.dataPathAddr(target));
     var task = state.task(job.getTaskId());
     if (task != null && nodeId.equals(job.getTargetNodeId()) && !VolumeJobs.isFinished(job)) {
-      var assigned = Assignment.full(state, Migrations.onTarget(task, job));
+      var assigned = AssignmentBuilder.full(state, Migrations.onTarget(task, job));
       order
           .setTask(assigned.getTask())
           .setTaskSpec(assigned.getSpec())

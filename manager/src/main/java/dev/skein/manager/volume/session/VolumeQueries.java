@@ -4,12 +4,12 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 
 import com.google.protobuf.Empty;
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.fact.NodeNames;
-import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
-import dev.skein.manager.session.feed.Intake;
 import dev.skein.manager.session.feed.NodeSender;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.session.feed.RequestBroker;
 import dev.skein.model.Features;
 import dev.skein.model.GoDuration;
@@ -127,7 +127,8 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
     if (!answer.getError().isEmpty()) {
       var error = answer.getError().replace('\n', ' ');
       throw precondition(
-          "node %s: %s", NodeNames.of(node), new Intake().line("error", error, ERROR_CHARS_MAX));
+          "node %s: %s",
+          NodeNames.of(node), new ReportSanitizer().line("error", error, ERROR_CHARS_MAX));
     }
     return answer;
   }
@@ -139,7 +140,7 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
   @Override
   public void deliver(VolumeAnswer answer, StreamObserver<Empty> caller) {
     if (deliver(Caller.current().nodeId(), answer)) {
-      Answer.to(caller, Empty::getDefaultInstance);
+      UnaryResponse.to(caller, Empty::getDefaultInstance);
     } else {
       caller.onError(
           Status.NOT_FOUND.withDescription("nobody waits for this answer").asException());
@@ -162,6 +163,8 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
             answer.getSnapshotsList().stream().map(VolumeSnapshot::getTime),
             answer.getInventory().getRetiredList().stream()
                 .flatMap(copy -> Stream.of(copy.getRetiredAt(), copy.getExpiresAt())));
-    return times.allMatch(Intake::isTime) ? answer : error("its answer has an impossible time");
+    return times.allMatch(ReportSanitizer::isTime)
+        ? answer
+        : error("its answer has an impossible time");
   }
 }

@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.session;
 
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Mounts;
 import dev.skein.model.Times;
@@ -13,7 +13,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 
-/// As [Intake], for reports about jobs on volumes.
+/// As [ReportSanitizer], for reports about jobs on volumes.
 public final class VolumeReportSanitizer {
   private static final int MESSAGE_CHARS = 1_024;
 
@@ -43,7 +43,7 @@ public final class VolumeReportSanitizer {
 
   /// The report with only what its node may say about the job.
   static VolumeReport report(VolumeReport told, VolumeJob job, boolean runsRestic) {
-    var intake = new Intake();
+    var intake = new ReportSanitizer();
     var taken =
         VolumeReport.newBuilder()
             .setJobId(job.getId())
@@ -71,7 +71,7 @@ public final class VolumeReportSanitizer {
     }
     if (runsRestic) {
       taken.setCopied(told.getCopied() && job.hasStoppedAt());
-      taken.setResticId(intake.line("id", told.getResticId(), Intake.WORD_CHARS));
+      taken.setResticId(intake.line("id", told.getResticId(), ReportSanitizer.WORD_CHARS));
     }
     if (runsRestic && job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {
       job.getSnapshotsList().forEach(wanted -> taken.addSnapshots(made(intake, wanted, told)));
@@ -80,11 +80,12 @@ public final class VolumeReportSanitizer {
   }
 
   /// The job says whose snapshot it is, which the retention goes by. The node adds the id and time.
-  private static VolumeSnapshot made(Intake intake, VolumeSnapshot wanted, VolumeReport told) {
+  private static VolumeSnapshot made(
+      ReportSanitizer intake, VolumeSnapshot wanted, VolumeReport told) {
     for (var each : told.getSnapshotsList()) {
-      if (each.getVolume().equals(wanted.getVolume()) && Intake.isTime(each.getTime())) {
+      if (each.getVolume().equals(wanted.getVolume()) && ReportSanitizer.isTime(each.getTime())) {
         return wanted.toBuilder()
-            .setId(intake.line("id", each.getId(), Intake.WORD_CHARS))
+            .setId(intake.line("id", each.getId(), ReportSanitizer.WORD_CHARS))
             .setTime(Times.timestamp(Times.instant(each.getTime())))
             .build();
       }
@@ -92,7 +93,7 @@ public final class VolumeReportSanitizer {
     return wanted;
   }
 
-  private static String sentence(Intake intake, String told) {
+  private static String sentence(ReportSanitizer intake, String told) {
     return intake.line("message", told.replace('\n', ' '), MESSAGE_CHARS);
   }
 }

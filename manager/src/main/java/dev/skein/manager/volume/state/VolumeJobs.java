@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;

@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Mounts;

@@ -2,7 +2,7 @@ package dev.skein.manager.plan.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.World;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.NodeRole;
@@ -63,7 +63,7 @@ class FeaturePlannerTest {
   private int planned() {
     var state = world.state();
     new FeaturePlanner(PROGRAM)
-        .plan(state, Dirty.everythingIn(state), world.now())
+        .plan(state, DirtyKeys.everythingIn(state), world.now())
         .changes()
         .forEach(world::change);
     return Features.level(world.state().cluster());

@@ -2,7 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.World;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
@@ -13,9 +13,9 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Outcome;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -40,7 +40,7 @@ class NaiveRankingTest {
   private final Random random = new Random();
   private final SchedulePlanner planner = new SchedulePlanner();
   private ClusterState state = ClusterState.empty();
-  private Dirty dirty = new Dirty();
+  private DirtyKeys dirty = new DirtyKeys();
   private int created;
 
   static IntStream seeds() {
@@ -64,7 +64,7 @@ class NaiveRankingTest {
       var chosen = new HashMap<String, String>();
       // Every service has new tasks, so all are examined.
       var changes = planner.plan(state, dirty, NOW).changes();
-      dirty = new Dirty();
+      dirty = new DirtyKeys();
       for (var change : changes) {
         // Some changes are lost, as after a conflict.
         if (random.nextInt(5) > 0) {
@@ -173,7 +173,7 @@ class NaiveRankingTest {
 
   private void commit(Change change) {
     var applied = state.apply(state.index() + 1, List.of(ChangeSets.of(NOW, change)));
-    assertThat(applied.outcomes()).containsExactly(Outcome.ACCEPTED);
+    assertThat(applied.outcomes()).containsExactly(ChangeOutcome.ACCEPTED);
     state = applied.state();
     applied.changes().forEach(dirty::mark);
   }

@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
-import dev.skein.manager.session.feed.Assignment;
+import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.TaskSpec;
@@ -36,6 +36,6 @@ class AssignmentTest {
 
   private TaskSpec assigned(String name, TaskSpec.Builder template) {
     world.create(replicated(name, 1).setTaskTemplate(template)).work();
-    return Assignment.full(world.state(), world.slot(name, 1)).getSpec();
+    return AssignmentBuilder.full(world.state(), world.slot(name, 1)).getSpec();
   }
 }

@@ -17,7 +17,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
@@ -107,7 +107,7 @@ final class DispatcherCoreTest {
   @Test
   void aLeaderThatIsAlwaysLateStillNoticesADeathInTheEnd() {
     world.open("n1");
-    for (var i = 0; i <= Presence.POSTPONED_MAX; i++) {
+    for (var i = 0; i <= HeartbeatMonitor.POSTPONED_MAX; i++) {
       assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_READY);
       world.sleep(PERIOD.multipliedBy(5));
     }
@@ -320,7 +320,8 @@ final class DispatcherCoreTest {
 
     assertThat(world.stateOf("n2")).isEqualTo(NODE_STATE_DOWN);
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_READY);
-    assertThat(world.nodeOf("n1").getDescription().getHostname()).hasSize(Intake.HOSTNAME_CHARS);
+    assertThat(world.nodeOf("n1").getDescription().getHostname())
+        .hasSize(ReportSanitizer.HOSTNAME_CHARS);
     assertThat(world.warnings.get("n1")).contains("host name of 600000 characters");
   }
 
@@ -404,7 +405,7 @@ final class DispatcherCoreTest {
     }
 
     // The quota of ten periods and one saved, and the rest of the last description.
-    assertThat(bytesProposed()).isBetween(100_000, 11 * DetailWrites.BYTES_PER_PERIOD + 50_000);
+    assertThat(bytesProposed()).isBetween(100_000, 11 * DetailThrottle.BYTES_PER_PERIOD + 50_000);
     world.pass(PERIOD.multipliedBy(5), session);
     assertThat(world.nodeOf("n1").getDescription().getHostname()).isEqualTo("h1000");
   }
@@ -424,7 +425,7 @@ final class DispatcherCoreTest {
       world.pass(TICK);
     }
 
-    assertThat(bytesProposed()).isBetween(100_000, 11 * DetailWrites.BYTES_PER_PERIOD + 10_000);
+    assertThat(bytesProposed()).isBetween(100_000, 11 * DetailThrottle.BYTES_PER_PERIOD + 10_000);
     assertThat(world.acksTo(session)).last().isEqualTo(1_000L);
     var unhealthy = status("t1", TASK_STATE_RUNNING).toBuilder();
     unhealthy.getStatusBuilder().getHealthBuilder().setStatus(HealthState.HEALTH_STATE_UNHEALTHY);
@@ -577,7 +578,7 @@ final class DispatcherCoreTest {
   @Test
   void aReportBeyondTheLimitEndsTheSession() {
     var session = world.open("n1");
-    var updates = new TaskStatusUpdate[Reports.ITEMS_MAX + 1];
+    var updates = new TaskStatusUpdate[ReportHandler.ITEMS_MAX + 1];
     Arrays.fill(updates, status("t", TASK_STATE_RUNNING));
 
     world.report(session, 1, updates);
@@ -853,7 +854,7 @@ final class DispatcherCoreTest {
   @Test
   void aNodeThatOpensSessionsWithoutEndGetsTenAtOnceAndThenOneAPeriod() {
     var last = 0L;
-    for (var i = 0; i < Presence.SESSIONS_AT_ONCE; i++) {
+    for (var i = 0; i < HeartbeatMonitor.SESSIONS_AT_ONCE; i++) {
       last = world.open("n1");
     }
 

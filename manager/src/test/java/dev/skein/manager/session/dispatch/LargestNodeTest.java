@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
-import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.state.Limits;
 import org.junit.jupiter.api.Test;
@@ -17,7 +17,7 @@ final class LargestNodeTest {
   @Test
   void theLargestDescriptionAndItsAnswersFitIntoTheLog() {
     var told = NodeDescription.newBuilder();
-    for (var i = 0; i < Intake.ITEMS; i++) {
+    for (var i = 0; i < ReportSanitizer.ITEMS; i++) {
       var word = "%056d".formatted(i);
       told.getEngineBuilder().putLabels("l" + i, "\u20AC".repeat(59));
       told.addCapabilitiesBuilder().setName(word).setReason("none");
@@ -31,7 +31,7 @@ final class LargestNodeTest {
           .setTarget("a")
           .addNames("");
     }
-    var taken = new NodeIntake(new Intake()).description(told.build());
+    var taken = new NodeReportSanitizer(new ReportSanitizer()).description(told.build());
 
     var world = new World().node("n1", node -> node.setDescription(taken)).settle();
 

@@ -12,7 +12,7 @@ import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.feed.Assignment;
+import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.model.Features;
 import dev.skein.model.RouteText;
 import dev.skein.proto.v1.AgentHello;
@@ -201,7 +201,7 @@ class RouteDispatchTest {
     update(spec("a", "shop.test:81", "admin.test:82"));
 
     var state = world.store.state();
-    assertThat(Assignment.ports(state, requireNonNull(state.task("t1"))))
+    assertThat(AssignmentBuilder.ports(state, requireNonNull(state.task("t1"))))
         .containsExactly(RoutePorts.of(80));
     assertThat(table(open("n1", Features.PROGRAM)).getEndpoints(0).getPortsList())
         .containsExactly(DispatchWorld.ingress(30_000).toBuilder().setTargetPort(81).build());

@@ -6,8 +6,8 @@ import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMinutes;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.duty.backup.RestoredState;
-import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.backup.RestoredState;
+import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.ClaimHolders;
@@ -158,7 +158,7 @@ class BackupPlannerTest {
           .containsExactly(
               request.getDropNodes() ? "new []" : "new [plain.1]", "z [reader.1, db.1]");
       var claims = new ClaimPlanner((_, _) -> true);
-      assertThat(claims.plan(restored, Dirty.everythingIn(restored), world.now()).changes())
+      assertThat(claims.plan(restored, DirtyKeys.everythingIn(restored), world.now()).changes())
           .as("the tasks of the former node take no claims back")
           .isEmpty();
     }

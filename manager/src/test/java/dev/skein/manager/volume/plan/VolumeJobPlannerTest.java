@@ -14,7 +14,7 @@ import static dev.skein.proto.v1.VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.duty.backup.RestoredState;
+import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.rpc.Rejection;

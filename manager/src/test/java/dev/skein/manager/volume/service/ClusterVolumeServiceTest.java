@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
@@ -59,7 +59,7 @@ class ClusterVolumeServiceTest {
   private final ClusterVolumeService service =
       new ClusterVolumeService(
           store,
-          new Mutations(
+          new MutationExecutor(
               store, new Admission(List::of, new SecureRandom()), () -> NOW, Runnable::run),
           questions,
           Map::of,

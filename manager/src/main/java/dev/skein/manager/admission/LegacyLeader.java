@@ -1,0 +1,49 @@
+package dev.skein.manager.admission;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.ContainerRules;
+import dev.skein.model.Features;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.state.ClusterState;
+import io.grpc.Status;
+import org.jspecify.annotations.Nullable;
+
+/// A leader of level 1 predates feature levels. It would store a setting that it does not know, and
+/// run the tasks without that setting. So the manager that forwards a change checks the change.
+public final class LegacyLeader {
+
+  private LegacyLeader() {}
+
+  /// Why a change must not be sent to the leader; null if it may be sent.
+  ///
+  /// @param leader the leader's Raft id
+  public static @Nullable Status refusal(ClusterState state, String leader, Message request) {
+    if (!predatesLevels(state, leader)) {
+      return null;
+    }
+    try {
+      Admission.requireKnown(state, withoutEmptySettings(request));
+      return null;
+    } catch (Rejection newer) {
+      return newer.getStatus();
+    }
+  }
+
+  private static boolean predatesLevels(ClusterState state, String leader) {
+    return Features.level(state.cluster()) == Feature.FEATURE_BASE_VALUE
+        && state.nodes().values().stream()
+            .filter(node -> node.getManagerStatus().getRaftId().equals(leader))
+            .anyMatch(node -> Features.level(node) == Feature.FEATURE_BASE_VALUE);
+  }
+
+  private static Message withoutEmptySettings(Message request) {
+    return switch (request) {
+      case CreateServiceRequest create -> ContainerRules.withoutEmptySettings(create.getSpec());
+      case UpdateServiceRequest update -> ContainerRules.withoutEmptySettings(update.getSpec());
+      default -> request;
+    };
+  }
+}

@@ -1,0 +1,163 @@
+package dev.skein.manager.admission;
+
+import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.model.Principals;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Version;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.StoreException;
+import io.grpc.Deadline;
+import io.grpc.StatusException;
+import java.time.InstantSource;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Executes mutations on the leader: validates them by [Admission] and proposes their changes.
+/// Thread-safe.
+///
+/// @param clock timestamps for changes
+/// @param threads runs the admissions, which may take long in a large cluster
+public record MutationExecutor(
+    ClusterStore store, Admission admission, InstantSource clock, Executor threads) {
+  private static final Logger LOG = LoggerFactory.getLogger(MutationExecutor.class);
+
+  /// Maximum attempts when the state changes under a mutation.
+  private static final int ATTEMPTS_MAX = 10;
+
+  /// The same for new objects: networks created at the same time all want the next free subnet.
+  private static final int CREATE_ATTEMPTS_MAX = 200;
+
+  /// A committed mutation.
+  ///
+  /// @param index Raft index of the log entry
+  public record Done(long index, Admitted admitted) {
+    public Version version() {
+      return Version.newBuilder().setIndex(index).build();
+    }
+  }
+
+  /// Validates and proposes a mutation until it is committed or refused. The first attempt uses the
+  /// local state, which on a leader is nearly always the latest. A refusal counts only on a state
+  /// that is proven to be the latest. After a conflict, the mutation is validated again on the
+  /// newer state: a request with a version is then refused as out of sequence, others are retried.
+  ///
+  /// @return fails with a [Rejection] or a [StoreException]; may complete on the store's thread
+  public CompletableFuture<Done> submit(Mutation mutation) {
+    var attempts = new Attempts(mutation);
+    attempts.begin();
+    // The audit record is on the manager that took the request, and may be lost with it.
+    if (!attempts.principal.getForwardedBy().isEmpty()) {
+      var _ = attempts.done.thenAcceptAsync(attempts::log, threads);
+    }
+    return attempts.done;
+  }
+
+  /// As [#submit], but waits.
+  ///
+  /// @throws StatusException with a message for the user, if the mutation is refused or fails
+  public Done commit(Mutation mutation) throws StatusException, InterruptedException {
+    var done = submit(mutation);
+    try {
+      return UnaryResponse.await(done);
+    } finally {
+      // An interrupt ends the attempts.
+      done.cancel(false);
+    }
+  }
+
+  /// Validates a mutation against a state, and proposes nothing.
+  public Admitted rehearse(ClusterState state, Mutation mutation) throws Rejection {
+    return admission.admit(state, Principals.CURRENT.get(), mutation);
+  }
+
+  /// The attempts of one mutation; each step starts the next.
+  private final class Attempts {
+    private final Mutation mutation;
+    private final Principal principal = Principals.CURRENT.get();
+    private final Deadline deadline = UnaryResponse.deadline();
+    private final CompletableFuture<Done> done = new CompletableFuture<>();
+    private int count;
+
+    Attempts(Mutation mutation) {
+      this.mutation = mutation;
+    }
+
+    void log(Done committed) {
+      LOG.info(
+          "{} of {} at index {} for {}, through manager {}",
+          mutation.getClass().getSimpleName(),
+          committed.admitted().id(),
+          committed.index(),
+          UserText.oneLine(principal.getUser()),
+          principal.getForwardedBy());
+    }
+
+    void begin() {
+      try {
+        threads.execute(this::propose);
+      } catch (RejectedExecutionException closing) {
+        done.completeExceptionally(
+            new StoreException.UnavailableException("this manager is stopping", closing, false));
+      }
+    }
+
+    private void propose() {
+      if (done.isCancelled()) {
+        return;
+      }
+      count++;
+      try {
+        if (deadline.isExpired()) {
+          throw new StoreException.UnavailableException(
+              "the leader is too busy: try again", null, false);
+        }
+        var admitted = admission.admit(store.state(), principal, mutation);
+        then(
+            store.propose(ChangeSets.of(clock.instant(), admitted.changes())),
+            index -> done.complete(new Done(index, admitted)));
+      } catch (Rejection | RuntimeException | Error failure) {
+        failed(failure);
+      }
+    }
+
+    private void failed(Throwable failure) {
+      var attemptsMax =
+          switch (failure) {
+            // The first state may be outdated; later ones are proven.
+            case Rejection _ -> 2;
+            case StoreException.ConflictException _ ->
+                mutation instanceof Mutation.CreateObject ? CREATE_ATTEMPTS_MAX : ATTEMPTS_MAX;
+            default -> 1;
+          };
+      if (count < attemptsMax) {
+        // Composed, so that the caller also gets an exception that the store throws.
+        then(
+            CompletableFuture.completedFuture(store).thenCompose(ClusterStore::read), _ -> begin());
+      } else {
+        done.completeExceptionally(failure);
+      }
+    }
+
+    private <T> void then(CompletableFuture<T> step, Consumer<T> next) {
+      var _ =
+          step.whenComplete(
+              (result, failure) -> {
+                if (failure == null) {
+                  next.accept(result);
+                } else {
+                  failed(UnaryResponse.unwrapped(failure));
+                }
+              });
+    }
+  }
+}

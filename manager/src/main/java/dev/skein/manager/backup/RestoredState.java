@@ -1,0 +1,207 @@
+package dev.skein.manager.backup;
+
+import dev.skein.manager.member.ca.JoinToken;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Restoration;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.state.Backup;
+import dev.skein.state.ChangeOutcome;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.seal.UnlockKey;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/// Turns a backup into the state that its swarm goes on from, with one new node as the only
+/// manager. Does no I/O.
+
+public final class RestoredState {
+  private static final Duration REJOIN_WITHIN = Duration.ofMinutes(5);
+
+  private RestoredState() {}
+
+  /// The restored swarm's cluster object. It has new join tokens and a new unlock key: those of the
+  /// backup may have been revoked or lost since.
+  public static Cluster cluster(
+      Backup backup, RestoreRequest request, Instant now, SecureRandom random) {
+    var cluster =
+        Objects.requireNonNull(backup.state().cluster()).toBuilder()
+            .setFeatureLevel(Features.PROGRAM)
+            .clearUpgrade()
+            .clearBackupStatus();
+    if (request.getDropNodes()) {
+      cluster.setRootCa(RootAuthority.create(now, random)).clearRootRotation().clearRemovedNodes();
+    }
+    cluster.setJoinTokens(JoinToken.createBoth(cluster.getRootCa(), random));
+    if (cluster.hasRootRotation()) {
+      var rotation = cluster.getRootRotationBuilder();
+      rotation.setJoinTokens(JoinToken.createBoth(rotation.getNext(), random));
+    }
+    if (!cluster.getUnlockKey().isEmpty()) {
+      cluster.setUnlockKey(UnlockKey.generate(random).text());
+    }
+    // Nobody knows how far the lost log went, or that of an earlier restore. The time in
+    // milliseconds is beyond both, unless that log grew by more than 1000 entries a second on
+    // average.
+    var index = Math.max(backup.state().index() + 1, now.toEpochMilli());
+    return cluster
+        .setRestoration(
+            Restoration.newBuilder()
+                .setIndex(index)
+                .setFormerIndex(cluster.getRestoration().getIndex())
+                .setRestoredAt(Times.timestamp(now))
+                .setBackupCreatedAt(backup.info().getCreatedAt())
+                .setRejoinWithin(
+                    request.hasRejoinWithin()
+                        ? request.getRejoinWithin()
+                        : Times.proto(REJOIN_WITHIN)))
+        .build();
+  }
+
+  /// The restored swarm's first state. Tasks stay as they are: the planners replace those of
+  /// dropped nodes.
+  ///
+  /// @param cluster from [#cluster]
+  /// @param self the new manager. It inherits labels, availability and volume claims from the node
+  ///     whose place it takes. Replicas with a backup setting wait for their former node instead,
+  ///     and for a dropped one, because an empty volume would be backed up over their history.
+  ///     After a restore from a repository, all replicas with volumes wait.
+  /// @throws IOException if the state has no room for the new manager
+  public static ClusterState of(Backup backup, RestoreRequest request, Cluster cluster, Node self)
+      throws IOException {
+    var restoration = cluster.getRestoration();
+    var changes = ChangeSet.newBuilder().setProposedAt(restoration.getRestoredAt());
+    var heir = self.toBuilder();
+    var replacedIds = new HashSet<String>();
+    var restored = cluster;
+    for (var node : ClaimHolders.of(backup.state())) {
+      var isMember = backup.state().node(node.getId()) != null;
+      var replaced = isMember && isReplaced(node, self);
+      var awaited = List.<VolumeClaim>of();
+      if (replaced || request.getDropNodes()) {
+        awaited = request.hasSource() ? node.getVolumeClaimsList() : backedUp(backup.state(), node);
+      }
+      if (!awaited.isEmpty()) {
+        restored =
+            ClaimHolders.withRemoved(
+                restored, node.toBuilder().clearVolumeClaims().addAllVolumeClaims(awaited).build());
+      }
+      if (!isMember) {
+        continue;
+      }
+      if (replaced) {
+        replacedIds.add(node.getId());
+        node.getVolumeClaimsList().stream()
+            .filter(Predicate.not(awaited::contains))
+            .forEach(heir::addVolumeClaims);
+        heir.getSpecBuilder().putAllLabels(node.getSpec().getLabelsMap());
+        if (request.getAvailability() == NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED) {
+          heir.getSpecBuilder().setAvailability(node.getSpec().getAvailability());
+        }
+      }
+      changes.addChanges(
+          replaced || request.getDropNodes()
+              ? ChangeSets.remove(Kinds.NODE, node.getId())
+              : ChangeSets.update(awaited(node, restoration)));
+    }
+    UnaryOperator<String> renamed = id -> replacedIds.contains(id) ? self.getId() : id;
+    for (var job : backup.state().objects(Kinds.VOLUME_JOB).values()) {
+      changes.addChanges(restored(job, renamed, request.getDropNodes(), restoration));
+    }
+    changes.addChanges(ChangeSets.create(heir.build())).addChanges(ChangeSets.update(restored));
+    var applied = backup.state().apply(restoration.getIndex(), List.of(changes.build()));
+    if (applied.outcomes().getFirst() instanceof ChangeOutcome.Conflict(var reason)) {
+      throw new IOException("the backup can't be restored: " + reason);
+    }
+    return applied.state();
+  }
+
+  /// The node's claims of the services whose volumes a backup setting covers there.
+  private static List<VolumeClaim> backedUp(ClusterState state, Node node) {
+    var services =
+        VolumeGroup.allOn(state, node.getId()).stream()
+            .flatMap(
+                group ->
+                    group.claims().stream().anyMatch(claim -> hasSetting(state, claim))
+                        ? group.claims().stream()
+                        : Stream.empty())
+            .map(VolumeClaim::getService)
+            .toList();
+    return node.getVolumeClaimsList().stream()
+        .filter(claim -> services.contains(claim.getService()))
+        .toList();
+  }
+
+  private static boolean hasSetting(ClusterState state, VolumeClaim claim) {
+    var service = state.serviceByName(claim.getService());
+    return service != null && service.getSpec().hasVolumeBackup();
+  }
+
+  /// The lost swarm may have gone on with a job. To undo a move or a restore could then unseal a
+  /// copy that is outdated, so one that has not switched is forgotten, and its seals stay. One that
+  /// has switched goes on, unless its nodes are dropped.
+  ///
+  /// @param renamed gives a node's id in the restored swarm
+  private static Change restored(
+      VolumeJob job, UnaryOperator<String> renamed, boolean dropsNodes, Restoration restoration) {
+    var target = renamed.apply(job.getTargetNodeId());
+    var source = renamed.apply(job.getSourceNodeId());
+    var kept = job.toBuilder().setSourceNodeId(source).setTargetNodeId(target).build();
+    var isOfDropped = dropsNodes && kept.equals(job);
+    if (!target.isEmpty() && (VolumeJobs.isBeforeSwitch(job) || isOfDropped)) {
+      return ChangeSets.remove(Kinds.VOLUME_JOB, job.getId());
+    }
+    return ChangeSets.update(
+        Kinds.VOLUME_JOB,
+        VolumeJobs.isBeforeSwitch(job)
+            ? VolumeJobs.failed(
+                kept, "the swarm was restored", Times.instant(restoration.getRestoredAt()))
+            : kept);
+  }
+
+  /// Several nodes may share an address, with different names and ports.
+  private static boolean isReplaced(Node old, Node self) {
+    return old.getManagerStatus().getAddr().equals(self.getManagerStatus().getAddr())
+        || (old.getStatus().getAddr().equals(self.getStatus().getAddr())
+            && old.getDescription().getHostname().equals(self.getDescription().getHostname()));
+  }
+
+  /// The node as a worker. The dispatcher waits longer for a node that is unknown since the time of
+  /// the restore.
+  private static Node awaited(Node node, Restoration restoration) {
+    var worker = node.toBuilder().clearManagerStatus().clearManagerProblem();
+    worker.getSpecBuilder().setRole(NodeRole.NODE_ROLE_WORKER);
+    if (!NodeStates.isDown(node)) {
+      worker
+          .getStatusBuilder()
+          .setState(NodeState.NODE_STATE_UNKNOWN)
+          .setMessage("not heard of since the restore")
+          .setSince(restoration.getRestoredAt());
+    }
+    return worker.build();
+  }
+}

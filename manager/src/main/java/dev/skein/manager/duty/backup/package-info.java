@@ -1,5 +1,0 @@
-/// Makes scheduled backups, and the state that a restored swarm begins with.
-@NullMarked
-package dev.skein.manager.duty.backup;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,0 @@
-/// Work of the leader that acts outside the state, such as writing backups, and the settings that
-/// it needs.
-@NullMarked
-package dev.skein.manager.duty;
-
-import org.jspecify.annotations.NullMarked;

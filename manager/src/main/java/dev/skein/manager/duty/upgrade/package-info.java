@@ -1,5 +1,0 @@
-/// Rolls a package over the nodes: the leader's part.
-@NullMarked
-package dev.skein.manager.duty.upgrade;
-
-import org.jspecify.annotations.NullMarked;

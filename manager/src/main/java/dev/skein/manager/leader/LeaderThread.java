@@ -1,0 +1,48 @@
+package dev.skein.manager.leader;
+
+import dev.skein.model.Principals;
+import io.grpc.Context;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/// A duty that runs on a new virtual thread for each leadership, with the leader's rights.
+public abstract class LeaderThread implements LeaderRoutine {
+  private final String name;
+  private @Nullable Thread thread;
+
+  protected LeaderThread(String name) {
+    this.name = name;
+  }
+
+  /// Works until its thread is interrupted, which ends the leadership.
+  protected abstract void run() throws InterruptedException;
+
+  /// Waits for `length`, or until the thread is unparked. False once the leadership has ended.
+  protected static boolean pause(Duration length) {
+    LockSupport.parkNanos(length.toNanos());
+    return !Thread.currentThread().isInterrupted();
+  }
+
+  @Override
+  public final void begin() {
+    var asLeader = Context.ROOT.withValue(Principals.CURRENT, Principals.LEADER);
+    thread = Thread.ofVirtual().name(name).start(asLeader.wrap(this::runToEnd));
+  }
+
+  private void runToEnd() {
+    try {
+      run();
+    } catch (InterruptedException ended) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  @Override
+  public final void end() {
+    if (thread != null) {
+      thread.interrupt();
+      thread = null;
+    }
+  }
+}

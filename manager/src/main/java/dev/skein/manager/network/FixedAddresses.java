@@ -1,0 +1,144 @@
+package dev.skein.manager.network;
+
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.Defaults;
+import dev.skein.model.Mode;
+import dev.skein.model.SharedVolumes;
+import dev.skein.model.Subnet;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.IpamConfig;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.state.Claims;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Revisions;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// The addresses that services ask for with `ipv4_address` and `ipv6_address`. Pure.
+public final class FixedAddresses {
+  private FixedAddresses() {}
+
+  /// The addresses as they are written, without prefix length.
+  public static List<String> of(NetworkAttachmentConfig config) {
+    return Stream.of(config.getIpv4Address(), config.getIpv6Address())
+        .filter(address -> !address.isEmpty())
+        .toList();
+  }
+
+  /// Whether the tasks have a fixed address in any network.
+  public static boolean areIn(TaskSpec task) {
+    return task.getNetworksList().stream().anyMatch(config -> !of(config).isEmpty());
+  }
+
+  /// The address with its prefix length; null if none of the subnets can give it to a task.
+  public static @Nullable String in(List<IpamConfig> subnets, String address) {
+    for (var config : subnets) {
+      try {
+        return new Subnet(config).fixed(address);
+      } catch (IllegalArgumentException elsewhere) {
+        // The next subnet may have it.
+      }
+    }
+    return null;
+  }
+
+  /// The [Claims] that only the services which name them may get. A service that a deployment has
+  /// yet to create counts too.
+  public static Set<String> reserved(ClusterState state) {
+    var reserved = new HashSet<String>();
+    state.services().values().forEach(each -> reserved.addAll(claims(state, each.getSpec())));
+    for (var stack : state.objects(Kinds.STACK).values()) {
+      Stacks.definition(state, Stacks.latest(stack))
+          .getServicesList()
+          .forEach(each -> reserved.addAll(claims(state, each.getSpec())));
+    }
+    return reserved;
+  }
+
+  /// The claims to a service's fixed addresses, in the networks that exist.
+  public static List<String> claims(ClusterState state, ServiceSpec spec) {
+    return spec.getTaskTemplate().getNetworksList().stream()
+        .flatMap(config -> of(config).stream().flatMap(each -> claim(state, config, each)))
+        .toList();
+  }
+
+  private static Stream<String> claim(
+      ClusterState state, NetworkAttachmentConfig config, String address) {
+    return NetworkCatalog.matching(state, config.getTarget()).stream()
+        .flatMap(
+            network ->
+                Stream.ofNullable(in(network.getSubnetsList(), address))
+                    .map(whole -> Claims.in(network.getId(), whole)));
+  }
+
+  /// Why the service can't have its addresses in one network, whatever others have; null if it can.
+  public static @Nullable String objection(
+      ServiceSpec spec, NetworkAttachmentConfig config, List<IpamConfig> subnets) {
+    if (Mode.of(spec).isPerNode() || spec.hasAutoscale() || SharedVolumes.tasks(spec) > 1) {
+      return "only a service with a single replica can have a fixed address";
+    }
+    if (Stream.of(spec.getUpdateConfig(), spec.getRollbackConfig())
+        .anyMatch(each -> Defaults.updateOrder(each) == UpdateOrder.UPDATE_ORDER_START_FIRST)) {
+      return "the order start-first would need the address for two tasks";
+    }
+    if (config.getIpv4Address().contains(":") || config.getIpv6Address().contains(".")) {
+      return "the address is of the other IP version";
+    }
+    return of(config).stream()
+        .filter(address -> in(subnets, address) == null)
+        .map(address -> address + " is not a usable address of the network's subnets")
+        .findFirst()
+        .orElse(null);
+  }
+
+  /// Who else has or asks for one of the addresses; null if nobody does.
+  ///
+  /// @param yielding the names of the services whose fixed addresses don't count
+  public static @Nullable String clash(
+      ClusterState state, ServiceSpec spec, NetworkAttachmentConfig config, Set<String> yielding) {
+    for (var address : of(config)) {
+      for (var claim : claim(state, config, address).toList()) {
+        for (var other : state.services().values()) {
+          var name = other.getSpec().getName();
+          if (!other.getPendingDelete()
+              && !name.equals(spec.getName())
+              && !yielding.contains(name)
+              && claims(state, other.getSpec()).contains(claim)) {
+            return address + " is the fixed address of another service";
+          }
+        }
+        var holder = state.claims().get(claim);
+        if (holder != null && !leaves(state, holder, claim, spec)) {
+          return address + " is in use by another task, container or virtual IP";
+        }
+      }
+    }
+    return null;
+  }
+
+  /// Whether the holder of a claim gives it up, or is a task that this service replaces.
+  private static boolean leaves(ClusterState state, String holder, String claim, ServiceSpec spec) {
+    var task = state.task(holder);
+    var service = state.service(task == null ? holder : task.getServiceId());
+    return service != null
+        && (service.getPendingDelete()
+            || (task != null
+                && (service.getSpec().getName().equals(spec.getName())
+                    || !TaskStates.wantsToRun(task)
+                    || claims(state, revision(service, task)).contains(claim))));
+  }
+
+  private static ServiceSpec revision(Service service, Task task) {
+    var template = Revisions.template(service, task.getSpecVersion());
+    return service.getSpec().toBuilder().setTaskTemplate(template).build();
+  }
+}

@@ -1,0 +1,5 @@
+/// Pure queries about nodes.
+@NullMarked
+package dev.skein.manager.node;
+
+import org.jspecify.annotations.NullMarked;

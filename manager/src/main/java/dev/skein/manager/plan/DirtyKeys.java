@@ -1,0 +1,190 @@
+package dev.skein.manager.plan;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistories;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.util.Collections;
+import java.util.LinkedHashSet;
+import java.util.Set;
+
+/// The keys that may have changed, in the order first marked. Not thread-safe.
+public final class DirtyKeys {
+  private final Set<String> services = new LinkedHashSet<>();
+  private final Set<String> nodes = new LinkedHashSet<>();
+  private final Set<Slot> slots = new LinkedHashSet<>();
+  private final Set<String> tasks = new LinkedHashSet<>();
+  private boolean cluster;
+  private boolean superseded;
+  private boolean images;
+  private boolean stacks;
+  private boolean volumeJobs;
+  private boolean everything;
+  private final SlotHistories lineages = new SlotHistories();
+
+  /// Marks everything in the state: for a new leader, or after missed commits.
+  public static DirtyKeys everythingIn(ClusterState state) {
+    var dirty = new DirtyKeys();
+    dirty.everything = true;
+    dirty.cluster = true;
+    for (var service : state.services().values()) {
+      dirty.services.add(service.getId());
+    }
+    for (var node : state.nodes().values()) {
+      dirty.nodes.add(node.getId());
+    }
+    for (var task : state.tasks().values()) {
+      dirty.mark(task);
+    }
+    return dirty;
+  }
+
+  /// Marks the keys that a change affects.
+  public void mark(ObjectChange<?> change) {
+    stacks |= concernsStacks(change);
+    if (change.object() instanceof Task task) {
+      // A task keeps its slot, unless it is a global service's and gets a node.
+      if (task.getSlot() == 0 && change.before() instanceof Task before) {
+        mark(before);
+      }
+      mark(task);
+    } else if (change.is(Kinds.SERVICE)) {
+      services.add(change.id());
+    } else if (change.is(Kinds.NODE)) {
+      nodes.add(change.id());
+    } else if (change.object() instanceof Config config) {
+      superseded |= config.getSuperseded();
+    } else if (change.is(Kinds.VOLUME_JOB)) {
+      volumeJobs = true;
+    } else if (change.is(Kinds.IMAGE)) {
+      images = true;
+    } else if (change.is(Kinds.STACK_DEFINITION)) {
+      // It keeps versions and images.
+      superseded = true;
+      images = true;
+    } else if (change.is(Kinds.CLUSTER) || change.is(Kinds.NETWORK)) {
+      cluster = true;
+    }
+  }
+
+  /// A stack may have lost its last object when one gives up its name.
+  private static <M extends Message> boolean concernsStacks(ObjectChange<M> change) {
+    var kind = change.kind();
+    var after = change.after();
+    return change.is(Kinds.STACK)
+        || change.is(Kinds.STACK_DEFINITION)
+        || (Stacks.KINDS.contains(kind)
+            && (after == null || kind.name(after) == null)
+            && !Stacks.owner(kind, change.object()).isEmpty());
+  }
+
+  public void mark(DirtyKey key) {
+    switch (key) {
+      case DirtyKey.OfService service -> services.add(service.id());
+      case DirtyKey.OfNode node -> nodes.add(node.id());
+      case DirtyKey.OfSlot slot -> slots.add(slot.slot());
+      case DirtyKey.OfImages _ -> images = true;
+      case DirtyKey.OfStacks _ -> stacks = true;
+      case DirtyKey.OfVolumeJobs _ -> volumeJobs = true;
+    }
+  }
+
+  private void mark(Task task) {
+    var slot = Slot.of(task);
+    tasks.add(task.getId());
+    slots.add(slot);
+    lineages.forget(slot);
+  }
+
+  public boolean isClean() {
+    return !cluster
+        && !superseded
+        && !images
+        && !stacks
+        && !volumeJobs
+        && !everything
+        && services.isEmpty()
+        && nodes.isEmpty()
+        && slots.isEmpty()
+        && tasks.isEmpty();
+  }
+
+  /// Whether nothing is known from earlier rounds. The sets then hold everything that exists.
+  public boolean everything() {
+    return everything;
+  }
+
+  /// Whether a secret or config may have got a new version.
+  public boolean superseded() {
+    return superseded || everything;
+  }
+
+  /// Whether the stacks are to be examined.
+  public boolean stacks() {
+    return stacks || everything;
+  }
+
+  /// Whether a job on volumes has changed, or its time has come.
+  public boolean volumeJobs() {
+    return volumeJobs || everything;
+  }
+
+  /// Whether the cluster's images are to be examined.
+  public boolean images() {
+    return images || everything;
+  }
+
+  /// Whether the cluster's own object or a network changed.
+  public boolean cluster() {
+    return cluster;
+  }
+
+  /// Ids of services, which may be gone.
+  public Set<String> services() {
+    return Collections.unmodifiableSet(services);
+  }
+
+  /// Ids of nodes, which may be gone.
+  public Set<String> nodes() {
+    return Collections.unmodifiableSet(nodes);
+  }
+
+  /// The slots to examine: of changed tasks, of tasks on changed nodes, and those requested by a
+  /// [Wakeup]. A round is limited; further slots follow in the next.
+  public Set<Slot> slots() {
+    return Collections.unmodifiableSet(slots);
+  }
+
+  /// Ids of tasks, which may be gone.
+  public Set<String> tasks() {
+    return Collections.unmodifiableSet(tasks);
+  }
+
+  /// Marks the slots that have a task on a node that changed.
+  public void markSlotsOfNodes(ClusterState state) {
+    if (!everything) {
+      for (var node : nodes) {
+        for (var task : state.tasksOfNode(node)) {
+          slots.add(Slot.of(task));
+        }
+      }
+    }
+  }
+
+  /// Replaces the slots to examine.
+  public void limitSlots(Set<Slot> chosen) {
+    slots.clear();
+    slots.addAll(chosen);
+  }
+
+  /// The lineages of the state being planned on. Its differences from the state of the last call
+  /// must have been marked.
+  public SlotHistories lineages(ClusterState state) {
+    return lineages.in(state);
+  }
+}

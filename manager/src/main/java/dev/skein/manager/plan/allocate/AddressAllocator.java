@@ -1,0 +1,176 @@
+package dev.skein.manager.plan.allocate;
+
+import dev.skein.manager.network.FixedAddresses;
+import dev.skein.model.Subnet;
+import dev.skein.proto.v1.IpamConfig;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkAttachment;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.state.Claims;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/// Finds free addresses in networks. The state says which are taken. Lives for one planning call.
+final class AddressAllocator {
+  private final ClusterState state;
+  private final Map<Range, Integer> cursors;
+  private final Map<IpamConfig, Subnet> subnets = new HashMap<>();
+  private final Set<String> given = new HashSet<>();
+  private @Nullable Set<String> reserved;
+
+  /// One subnet of a network.
+  record Range(String networkId, String subnet) {}
+
+  /// A network has no address to give; the message is for the user.
+  static final class Unavailable extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    Unavailable(String reason) {
+      super(reason);
+    }
+
+    String reason() {
+      return String.valueOf(getMessage());
+    }
+  }
+
+  /// @param cursors where each search goes on; kept between calls, so that a freed address is
+  ///     reused as late as possible: caches may still have it
+  AddressAllocator(ClusterState state, Map<Range, Integer> cursors) {
+    this.state = state;
+    this.cursors = cursors;
+  }
+
+  /// Takes addresses in all of these networks, or in none.
+  List<NetworkAttachment> take(List<String> networkIds) throws Unavailable {
+    return take(networkIds, TaskSpec.getDefaultInstance());
+  }
+
+  /// The same for a task, which gets the fixed addresses of its spec.
+  List<NetworkAttachment> take(List<String> networkIds, TaskSpec spec) throws Unavailable {
+    var attachments = new ArrayList<NetworkAttachment>();
+    for (var id : networkIds) {
+      var network = state.objects(Kinds.NETWORK).get(id);
+      if (network == null || network.getPendingDelete()) {
+        throw new Unavailable(
+            "network %s was removed: update the service with --network-rm".formatted(id));
+      }
+      var attachment = NetworkAttachment.newBuilder().setNetworkId(id);
+      for (var family : families(network)) {
+        var fixed = fixed(network, family, spec);
+        attachment.addAddresses(fixed == null ? free(network, family) : fixed);
+      }
+      attachments.add(attachment.build());
+    }
+    for (var attachment : attachments) {
+      attachment
+          .getAddressesList()
+          .forEach(each -> given.add(Claims.in(attachment.getNetworkId(), each)));
+    }
+    return attachments;
+  }
+
+  private @Nullable String fixed(Network network, List<Subnet> family, TaskSpec spec)
+      throws Unavailable {
+    for (var config : spec.getNetworksList()) {
+      var asked =
+          family.getFirst().cidr().isIpv4() ? config.getIpv4Address() : config.getIpv6Address();
+      var address =
+          config.getTarget().equals(network.getId()) && !asked.isEmpty()
+              ? FixedAddresses.in(network.getSubnetsList(), asked)
+              : null;
+      if (address != null) {
+        var claim = Claims.in(network.getId(), address);
+        if (isTaken(claim)) {
+          throw new Unavailable(
+              "its fixed address %s in network %s is still in use by %s"
+                  .formatted(asked, network.getSpec().getName(), holder(claim)));
+        }
+        return address;
+      }
+    }
+    return null;
+  }
+
+  private String holder(String claim) {
+    var id = state.claims().get(claim);
+    return id != null && state.task(id) != null ? "task " + id : "a container or a virtual IP";
+  }
+
+  /// A network's IPv4 subnets, and then its IPv6 subnets if it has any.
+  private Collection<List<Subnet>> families(Network network) {
+    var families = new LinkedHashMap<Boolean, List<Subnet>>();
+    for (var config : network.getSubnetsList()) {
+      var subnet = subnets.computeIfAbsent(config, Subnet::new);
+      families.computeIfAbsent(subnet.cidr().isIpv4(), _ -> new ArrayList<>()).add(subnet);
+    }
+    return families.values();
+  }
+
+  /// How many more members the network has room for, but no more than `enough`.
+  long countFree(Network network, long enough) {
+    var count = enough;
+    for (var family : families(network)) {
+      count =
+          family.stream()
+              .flatMap(subnet -> IntStream.range(0, subnet.size()).mapToObj(subnet::address))
+              .filter(address -> address != null && isFree(Claims.in(network.getId(), address)))
+              .limit(count)
+              .count();
+    }
+    return count;
+  }
+
+  private String free(Network network, List<Subnet> family) throws Unavailable {
+    for (var subnet : family) {
+      var address = free(network, subnet);
+      if (address != null) {
+        return address;
+      }
+    }
+    var ranges = String.join(", ", family.stream().map(Subnet::toString).toList());
+    throw new Unavailable(
+        "network %s has no free address in %s: run fewer tasks in it, or use a larger subnet"
+            .formatted(network.getSpec().getName(), ranges));
+  }
+
+  private @Nullable String free(Network network, Subnet subnet) {
+    var range = new Range(network.getId(), subnet.config().getSubnet());
+    int start = cursors.getOrDefault(range, 0);
+    for (var step = 0; step < subnet.size(); step++) {
+      var offset = (start + step) % subnet.size();
+      var address = subnet.address(offset);
+      if (address != null && isFree(Claims.in(network.getId(), address))) {
+        cursors.put(range, offset + 1);
+        return address;
+      }
+    }
+    return null;
+  }
+
+  boolean isFree(String claim) {
+    if (reserved == null) {
+      reserved = FixedAddresses.reserved(state);
+    }
+    return !isTaken(claim) && !reserved.contains(claim);
+  }
+
+  private boolean isTaken(String claim) {
+    return state.claims().containsKey(claim) || given.contains(claim);
+  }
+
+  /// Takes a claim that is no address.
+  void claim(String claim) {
+    given.add(claim);
+  }
+}

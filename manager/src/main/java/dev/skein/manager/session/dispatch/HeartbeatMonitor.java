@@ -1,0 +1,392 @@
+package dev.skein.manager.session.dispatch;
+
+import dev.skein.manager.session.network.PeerAddressConflicts;
+import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeStatus;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/// Tracks which nodes are alive by heartbeats and deadlines, and derives the node states.
+///
+/// Writes a node whenever its object in the log differs from the wanted one, so a conflicting write
+/// is simply made again. Not thread-safe.
+final class HeartbeatMonitor {
+
+  /// Maximum times in a row that a node's deadline is postponed because the leader itself was late.
+  static final int POSTPONED_MAX = 3;
+
+  /// Sessions that a node may open at once; after that, one per heartbeat period.
+  static final int SESSIONS_AT_ONCE = 10;
+
+  /// Conflicts in a row that concurrent writers may cause; more are logged.
+  private static final int CONFLICTS_USUAL = 5;
+
+  private final Map<String, Entry> entries = new HashMap<>();
+  private final PriorityQueue<Deadline> deadlines =
+      new PriorityQueue<>(Comparator.comparing(Deadline::at));
+  private final NodeWriteBatcher writes = new NodeWriteBatcher();
+  private final BiConsumer<String, String> warn;
+  private DispatcherTiming timing;
+  private int featureLevel;
+
+  private record Deadline(Instant at, String nodeId) {}
+
+  /// The leader's knowledge of a node.
+  private static final class Entry {
+    private NodeState state = NodeState.NODE_STATE_UNKNOWN;
+    private String message = "";
+    private @Nullable Instant unknownAt;
+    private @Nullable Instant deadline;
+    private @Nullable Instant queuedAt;
+    private @Nullable NodeDescription description;
+    private @Nullable String addr;
+    // End of the quota used up by opened sessions, a heartbeat period each.
+    private Instant sharedUntil = Instant.MIN;
+    private boolean judged;
+    private boolean shuttingDown;
+    private int postponed;
+  }
+
+  /// @param standstill whether the cluster had no leader for long, or has just started
+  /// @param warn takes a node's id and a warning for operators
+  HeartbeatMonitor(
+      ClusterState state,
+      DispatcherTiming timing,
+      boolean standstill,
+      BiConsumer<String, String> warn,
+      Instant now) {
+    this.timing = timing;
+    this.warn = warn;
+    this.featureLevel = Features.level(state.cluster());
+    var usual = standstill ? timing.standstill() : timing.takeover();
+    for (var node : state.nodes().values()) {
+      var rejoin = timeToRejoin(state.cluster(), node);
+      expect(node, rejoin.compareTo(usual) > 0 ? rejoin : usual, now);
+    }
+  }
+
+  /// The time that each leader gives a node which has not reported since the swarm was restored;
+  /// zero for other nodes.
+  private static Duration timeToRejoin(@Nullable Cluster cluster, Node node) {
+    return cluster != null
+            && cluster.hasRestoration()
+            && node.getStatus().getSince().equals(cluster.getRestoration().getRestoredAt())
+        ? Times.duration(cluster.getRestoration().getRejoinWithin())
+        : Duration.ZERO;
+  }
+
+  /// Applies a changed heartbeat period.
+  void timing(DispatcherTiming changed) {
+    timing = changed;
+  }
+
+  /// Lets a node that has not reported yet connect within the time of a takeover.
+  void expect(Node node, Instant now) {
+    expect(node, timing.takeover(), now);
+  }
+
+  private void expect(Node node, Duration wait, Instant now) {
+    if (entries.containsKey(node.getId())) {
+      return;
+    }
+    var entry = new Entry();
+    entries.put(node.getId(), entry);
+    if (NodeStates.isDown(node)) {
+      entry.state = NodeState.NODE_STATE_DOWN;
+      return;
+    }
+    entry.unknownAt = now.plus(timing.unknown());
+    entry.deadline = now.plus(wait);
+    queue(node.getId(), entry);
+  }
+
+  /// The node is no longer a member.
+  void forget(String nodeId) {
+    entries.remove(nodeId);
+    writes.forget(nodeId);
+  }
+
+  /// Whether a node may open a session now; an admitted one is counted. Each session costs the
+  /// leader a complete set of messages. The wait for the next is too short for the node to count as
+  /// down.
+  boolean admits(String nodeId, Instant now) {
+    var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
+    var from = entry.sharedUntil.isBefore(now) ? now : entry.sharedUntil;
+    if (from.isAfter(now.plus(timing.period().multipliedBy(SESSIONS_AT_ONCE - 1L)))) {
+      return false;
+    }
+    entry.sharedUntil = from.plus(timing.period());
+    return true;
+  }
+
+  void opened(String nodeId, String addr, Instant now) {
+    var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
+    entry.addr = addr;
+    entry.unknownAt = null;
+    entry.shuttingDown = false;
+    become(nodeId, entry, NodeState.NODE_STATE_READY, "");
+    watch(nodeId, entry, now.plus(timing.silent()));
+    writes.mark(nodeId);
+  }
+
+  /// A node sent a message.
+  void heard(String nodeId, Instant now) {
+    var entry = entries.get(nodeId);
+    if (entry != null && entry.state == NodeState.NODE_STATE_READY) {
+      entry.deadline = now.plus(timing.silent());
+      entry.postponed = 0;
+    }
+  }
+
+  /// A node sent a new description.
+  void described(String nodeId, NodeDescription description) {
+    var entry = entries.get(nodeId);
+    if (entry != null) {
+      entry.description = description;
+      writes.mark(nodeId);
+    }
+  }
+
+  /// A node leaves the swarm. It is down, although its session lasts until its tasks have stopped.
+  void left(String nodeId) {
+    var entry = entries.get(nodeId);
+    if (entry != null) {
+      entry.deadline = null;
+      become(nodeId, entry, NodeState.NODE_STATE_DOWN, "the node left the swarm");
+    }
+  }
+
+  /// A node's machine shuts down. The node stays up meanwhile, because its stopping tasks need
+  /// their networks. A cluster with older managers can't store that, so there it is down at once.
+  void shutsDown(String nodeId) {
+    var entry = entries.get(nodeId);
+    if (entry == null) {
+      return;
+    }
+    entry.shuttingDown = true;
+    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
+      become(nodeId, entry, entry.state, "the machine is shutting down");
+    } else {
+      wasShutDown(nodeId, entry);
+    }
+  }
+
+  private void wasShutDown(String nodeId, Entry entry) {
+    entry.deadline = null;
+    become(nodeId, entry, NodeState.NODE_STATE_DOWN, "the machine was shut down");
+  }
+
+  /// A node's session ended.
+  ///
+  /// @param inOrder whether the agent closed it; false when it broke
+  void closed(String nodeId, boolean inOrder, Instant now) {
+    var entry = entries.get(nodeId);
+    if (entry == null || entry.state == NodeState.NODE_STATE_DOWN) {
+      return;
+    }
+    if (inOrder && entry.shuttingDown) {
+      wasShutDown(nodeId, entry);
+      return;
+    }
+    become(
+        nodeId,
+        entry,
+        NodeState.NODE_STATE_DISCONNECTED,
+        inOrder ? "the node's agent was stopped" : "the connection to the node broke");
+    var patience = now.plus(inOrder ? timing.closed() : timing.broken());
+    var silent = entry.deadline;
+    // A break never extends the deadline that the last heartbeat set.
+    watch(
+        nodeId, entry, !inOrder && silent != null && silent.isBefore(patience) ? silent : patience);
+  }
+
+  /// Judges the nodes whose deadlines have passed; returns those that are down now.
+  ///
+  /// A leader that was stopped or starved can't judge: the nodes' messages may still wait in its
+  /// connections. It then gives them another period, up to [#POSTPONED_MAX] times in a row.
+  ///
+  /// @param restarting a node whose daemon an upgrade replaces, or "". It keeps its tasks meanwhile
+  List<String> tick(Instant now, String restarting) {
+    var spared = entries.get(restarting);
+    if (spared != null && spared.deadline != null && !now.isBefore(spared.deadline)) {
+      spared.deadline = now.plus(timing.silent());
+    }
+    var first = deadlines.peek();
+    if (first != null && now.isAfter(first.at.plus(timing.late()))) {
+      postpone(now.plus(timing.period()));
+    }
+    var down = new ArrayList<String>();
+    while (!deadlines.isEmpty() && !now.isBefore(deadlines.element().at)) {
+      var next = deadlines.remove();
+      var entry = entries.get(next.nodeId);
+      if (entry != null && next.at.equals(entry.queuedAt)) {
+        entry.queuedAt = null;
+        expire(next.nodeId, entry, now, down);
+        queue(next.nodeId, entry);
+      }
+    }
+    return down;
+  }
+
+  private void postpone(Instant until) {
+    for (var entry : entries.values()) {
+      var deadline = entry.deadline;
+      if (deadline != null && deadline.isBefore(until) && entry.postponed < POSTPONED_MAX) {
+        entry.postponed++;
+        entry.deadline = until;
+      }
+    }
+  }
+
+  private void expire(String id, Entry entry, Instant now, List<String> down) {
+    var unknownAt = entry.unknownAt;
+    if (unknownAt != null && !now.isBefore(unknownAt)) {
+      entry.unknownAt = null;
+      become(id, entry, NodeState.NODE_STATE_UNKNOWN, "not heard of since the leader changed");
+    }
+    var deadline = entry.deadline;
+    if (deadline == null || now.isBefore(deadline)) {
+      return;
+    }
+    entry.deadline = null;
+    become(
+        id,
+        entry,
+        NodeState.NODE_STATE_DOWN,
+        switch (entry.state) {
+          case NODE_STATE_READY -> "heartbeat failure";
+          case NODE_STATE_DISCONNECTED -> "the node did not come back";
+          case NODE_STATE_UNKNOWN, NODE_STATE_DOWN, UNRECOGNIZED ->
+              "the node did not report to the new leader";
+        });
+    down.add(id);
+  }
+
+  private void become(String nodeId, Entry entry, NodeState state, String message) {
+    entry.state = state;
+    entry.message = message;
+    entry.judged = true;
+    writes.mark(nodeId);
+  }
+
+  private void watch(String nodeId, Entry entry, Instant deadline) {
+    entry.deadline = deadline;
+    queue(nodeId, entry);
+  }
+
+  /// Queues a check for the node's next deadline. Heartbeats only move the deadline; a check that
+  /// comes too early queues the next.
+  private void queue(String nodeId, Entry entry) {
+    var at = Times.earlier(entry.unknownAt, entry.deadline);
+    if (at != null && (entry.queuedAt == null || at.isBefore(entry.queuedAt))) {
+      entry.queuedAt = at;
+      deadlines.add(new Deadline(at, nodeId));
+    }
+  }
+
+  /// The node objects to write now, as change sets by proposal number.
+  ///
+  /// @param number supplies the next proposal number
+  Map<Long, ChangeSet> writes(ClusterState state, Instant now, LongSupplier number) {
+    var level = Features.level(state.cluster());
+    if (level != featureLevel) {
+      featureLevel = level;
+      entries.keySet().forEach(writes::mark);
+    }
+    return writes.next(
+        state,
+        now,
+        number,
+        id -> {
+          var entry = entries.get(id);
+          var node = state.node(id);
+          return entry == null || node == null ? null : wanted(state, entry, node, now);
+        });
+  }
+
+  /// The node as it should be; null when the log already has it so.
+  private @Nullable Node wanted(ClusterState state, Entry entry, Node node, Instant now) {
+    var status = node.getStatus();
+    if (entry.judged) {
+      var next =
+          NodeStatus.newBuilder(status)
+              .setState(entry.state)
+              .setMessage(entry.message)
+              .setShuttingDown(entry.shuttingDown && entry.state != NodeState.NODE_STATE_DOWN);
+      if (status.getState() != entry.state || status.getShuttingDown() != next.getShuttingDown()) {
+        next.setSince(Times.timestamp(now));
+      }
+      status = next.build();
+    }
+    var addr = entry.addr;
+    if (addr != null && !addr.isEmpty() && !status.getAddr().equals(addr)) {
+      status = status.toBuilder().setAddr(addr).build();
+    }
+    var description = entry.description;
+    var wanted = node.toBuilder().setStatus(status);
+    if (description != null) {
+      wanted.setDescription(description);
+      // Older managers would stop at fields that they don't know.
+      description.getAllFields().keySet().stream()
+          .filter(field -> Features.needs(field) > featureLevel)
+          .forEach(wanted.getDescriptionBuilder()::clearField);
+    }
+    if (entry.judged && entry.state == NodeState.NODE_STATE_READY) {
+      wanted.clearCertificateRenewedFrom();
+    }
+    var built = PeerAddressConflicts.admitted(state, node, wanted.build(), now);
+    return built.equals(node) ? null : built;
+  }
+
+  /// Takes a write's outcome; false when the proposal is not one of these writes.
+  boolean proposed(long number, ProposalOutcome outcome, Instant now) {
+    if (!writes.contains(number)) {
+      return false;
+    }
+    var rejected = writes.ended(number, outcome, now);
+    if (rejected != null) {
+      rejected(rejected);
+    }
+    return true;
+  }
+
+  private void rejected(NodeWriteBatcher.Rejected rejected) {
+    var id = rejected.nodeId();
+    var entry = entries.get(id);
+    if (rejected.outcome() instanceof ProposalOutcome.TooLarge(var reason) && entry != null) {
+      // Only the description comes from the node; managers wrote the rest.
+      entry.description = null;
+      warn.accept(id, "what it says of itself is ignored, for the log refuses it: " + reason);
+    } else if (rejected.outcome() instanceof ProposalOutcome.Conflicting(var reason)
+        && rejected.inARow() > CONFLICTS_USUAL) {
+      warn.accept(
+          id,
+          "its state was not written for the %dth time in a row: %s"
+              .formatted(rejected.inARow(), reason));
+    }
+  }
+
+  /// The time of the next check or write, or null.
+  @Nullable Instant wakeAt() {
+    var deadline = deadlines.peek();
+    return Times.earlier(writes.wakeAt(), deadline == null ? null : deadline.at);
+  }
+}

@@ -1,0 +1,274 @@
+package dev.skein.manager.session.dispatch;
+
+import dev.skein.manager.session.feed.ReportSanitizer;
+import dev.skein.manager.vm.session.VmReportSanitizer;
+import dev.skein.manager.volume.session.VolumeReportSanitizer;
+import dev.skein.model.NumericAddress;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.ContainerNetwork;
+import dev.skein.proto.v1.ContainerStatus;
+import dev.skein.proto.v1.DiscreteGenericResource;
+import dev.skein.proto.v1.EngineDescription;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.Health;
+import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.NamedGenericResource;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.Platform;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
+import java.nio.charset.StandardCharsets;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Validates and limits a node's description and the statuses of its tasks, by the rules of
+/// [ReportSanitizer].
+record NodeReportSanitizer(ReportSanitizer intake) {
+  /// Maximum characters of a health check's output.
+  static final int PROBE_CHARS = 1_024;
+
+  /// Maximum count of a generic resource, as in the daemon's option.
+  static final long COUNT = 999_999_999_999_999_999L;
+
+  /// Room for the two roots of a rotation.
+  private static final int ROOTS_CHARS = 2_048;
+
+  private static final int FORMER_NODES = 8;
+  private static final int WIREGUARD_KEY_BYTES = 32;
+
+  // ---- Node descriptions
+
+  NodeDescription description(NodeDescription told) {
+    var taken =
+        NodeDescription.newBuilder()
+            .setHostname(
+                intake.line("host name", told.getHostname(), ReportSanitizer.HOSTNAME_CHARS));
+    if (told.hasPlatform()) {
+      taken.setPlatform(
+          Platform.newBuilder()
+              .setArchitecture(
+                  intake.line(
+                      "architecture",
+                      told.getPlatform().getArchitecture(),
+                      ReportSanitizer.WORD_CHARS))
+              .setOs(
+                  intake.line(
+                      "operating system", told.getPlatform().getOs(), ReportSanitizer.WORD_CHARS)));
+    }
+    if (told.hasResources()) {
+      taken.setResources(resources(told.getResources()));
+    }
+    if (told.hasEngine()) {
+      taken.setEngine(engine(told.getEngine()));
+    }
+    if (told.hasTlsInfo()) {
+      taken
+          .getTlsInfoBuilder()
+          .setTrustRoot(
+              intake.text("root certificates", told.getTlsInfo().getTrustRoot(), ROOTS_CHARS));
+    }
+    taken.setMaxTasks((int) intake.amount("tasks", told.getMaxTasks()));
+    taken.setFeatureLevel((int) intake.amount("feature level", told.getFeatureLevel()));
+    taken.addAllCapabilities(
+        intake.some(
+            "capabilities", told.getCapabilitiesList(), this::capability, Capability::getName));
+    told.getFormerNodeIdsList().stream()
+        .filter(ReportSanitizer::isWord)
+        .limit(FORMER_NODES)
+        .forEach(taken::addFormerNodeIds);
+    if (told.hasVm()) {
+      taken.setVm(VmReportSanitizer.support(intake, told.getVm()));
+    }
+    if (told.hasVolumes()) {
+      taken.setVolumes(VolumeReportSanitizer.names(told.getVolumes()));
+    }
+    taken.addAllKeptDisks(VmReportSanitizer.disks(intake, told.getKeptDisksList()));
+    networks(told, taken);
+    return taken.build();
+  }
+
+  /// Other nodes put these values into their kernels and name servers.
+  private void networks(NodeDescription told, NodeDescription.Builder taken) {
+    var address =
+        NumericAddress.parse(
+            intake.line("data path address", told.getDataPathAddr(), ReportSanitizer.WORD_CHARS));
+    if (address.isPresent()) {
+      taken.setDataPathAddr(address.get().getHostAddress());
+    } else if (!told.getDataPathAddr().isEmpty()) {
+      intake.remark("a data path address that is no IP address");
+    }
+    if (told.getWireguardKey().size() == WIREGUARD_KEY_BYTES) {
+      taken.setWireguardKey(told.getWireguardKey());
+    } else if (!told.getWireguardKey().isEmpty()) {
+      intake.remark("a WireGuard key of %d bytes", told.getWireguardKey().size());
+    }
+    taken.addAllContainerNetworks(
+        intake.some(
+            "networks of containers",
+            told.getContainerNetworksList(),
+            NodeReportSanitizer::container,
+            each -> each));
+  }
+
+  private static @Nullable ContainerNetwork container(ContainerNetwork told) {
+    // No task has such an id, so a container can't pose as one.
+    return told.getContainerId().matches("[0-9a-f]{64}") && ReportSanitizer.isWord(told.getTarget())
+        ? ContainerNetwork.newBuilder()
+            .setContainerId(told.getContainerId())
+            .setTarget(told.getTarget())
+            .addAllNames(told.getNamesList())
+            .build()
+        : null;
+  }
+
+  private Resources resources(Resources told) {
+    return Resources.newBuilder()
+        .setNanoCpus(intake.amount("CPUs", told.getNanoCpus()))
+        .setMemoryBytes(intake.amount("memory", told.getMemoryBytes()))
+        .addAllGenericResources(
+            intake.some(
+                "generic resources",
+                told.getGenericResourcesList(),
+                NodeReportSanitizer::generic,
+                // One count per kind and one entry per name: sums can't overflow.
+                each ->
+                    each.hasDiscreteResourceSpec()
+                        ? each.getDiscreteResourceSpec().getKind()
+                        : each.getNamedResourceSpec()))
+        .build();
+  }
+
+  private static @Nullable GenericResource generic(GenericResource told) {
+    return switch (told.getResourceCase()) {
+      case NAMED_RESOURCE_SPEC -> {
+        var named = told.getNamedResourceSpec();
+        yield ReportSanitizer.isWord(named.getKind()) && ReportSanitizer.isWord(named.getValue())
+            ? GenericResource.newBuilder()
+                .setNamedResourceSpec(
+                    NamedGenericResource.newBuilder()
+                        .setKind(named.getKind())
+                        .setValue(named.getValue()))
+                .build()
+            : null;
+      }
+      case DISCRETE_RESOURCE_SPEC -> {
+        var discrete = told.getDiscreteResourceSpec();
+        yield ReportSanitizer.isWord(discrete.getKind())
+                && discrete.getValue() >= 0
+                && discrete.getValue() <= COUNT
+            ? GenericResource.newBuilder()
+                .setDiscreteResourceSpec(
+                    DiscreteGenericResource.newBuilder()
+                        .setKind(discrete.getKind())
+                        .setValue(discrete.getValue()))
+                .build()
+            : null;
+      }
+      case RESOURCE_NOT_SET -> null;
+    };
+  }
+
+  /// Drops oversized labels instead of truncating them: tasks are placed by their values.
+  private EngineDescription engine(EngineDescription told) {
+    var taken =
+        EngineDescription.newBuilder()
+            .setEngineVersion(
+                intake.line("version", told.getEngineVersion(), ReportSanitizer.WORD_CHARS));
+    var bytes = 0;
+    var left = 0;
+    for (var label : new TreeMap<>(told.getLabelsMap()).entrySet()) {
+      var size = (label.getKey() + label.getValue()).getBytes(StandardCharsets.UTF_8).length;
+      if (!ReportSanitizer.isWord(label.getKey())
+          || label.getValue().length() > ReportSanitizer.TEXT_CHARS
+          || !ReportSanitizer.isPrintable(label.getValue(), false)
+          || taken.getLabelsCount() == ReportSanitizer.ITEMS
+          || bytes + size > ReportSanitizer.LIST_BYTES) {
+        left++;
+      } else {
+        bytes += size;
+        taken.putLabels(label.getKey(), label.getValue());
+      }
+    }
+    intake.remarkLeft("labels", left, told.getLabelsCount());
+    return taken.build();
+  }
+
+  private Capability capability(Capability told) {
+    return Capability.newBuilder()
+        .setName(intake.line("capability", told.getName(), ReportSanitizer.WORD_CHARS))
+        .setAvailable(told.getAvailable())
+        .setReason(intake.line("reason", told.getReason(), ReportSanitizer.TEXT_CHARS))
+        .build();
+  }
+
+  // ---- Task statuses
+
+  /// Null if this version does not know the state.
+  @Nullable TaskStatus status(TaskStatus told) {
+    if (told.getState() == TaskState.UNRECOGNIZED) {
+      intake.remark("a task in state %d, which there is not", told.getStateValue());
+      return null;
+    }
+    var taken =
+        TaskStatus.newBuilder()
+            .setState(told.getState())
+            .setMessage(intake.text("message", told.getMessage(), ReportSanitizer.TEXT_CHARS))
+            .setErr(intake.text("error", told.getErr(), ReportSanitizer.TEXT_CHARS));
+    if (told.hasTimestamp()) {
+      if (ReportSanitizer.isTime(told.getTimestamp())) {
+        taken.setTimestamp(Times.timestamp(Times.instant(told.getTimestamp())));
+      } else {
+        intake.remark("a time of %d s", told.getTimestamp().getSeconds());
+      }
+    }
+    if (told.hasContainerStatus()) {
+      var container = told.getContainerStatus();
+      taken.setContainerStatus(
+          ContainerStatus.newBuilder()
+              .setContainerId(
+                  intake.line(
+                      "container id", container.getContainerId(), ReportSanitizer.WORD_CHARS))
+              .setPid(container.getPid())
+              .setExitCode(container.getExitCode()));
+    }
+    if (told.hasHealth()) {
+      var health = told.getHealth();
+      taken.setHealth(
+          Health.newBuilder()
+              .setStatus(
+                  health.getStatus() == HealthState.UNRECOGNIZED
+                      ? HealthState.HEALTH_STATE_UNSPECIFIED
+                      : health.getStatus())
+              .setFailingStreak(intake.amount("failing streak", health.getFailingStreak()))
+              .setOutput(intake.text("probe's output", health.getOutput(), PROBE_CHARS)));
+    }
+    if (told.hasVm()) {
+      taken.setVm(VmReportSanitizer.status(intake, told.getVm()));
+    }
+    return taken.addAllPorts(intake.ports(told.getPortsList())).build();
+  }
+
+  /// The status as a cluster of this feature level can store it.
+  static TaskStatus atLevel(int level, TaskStatus status) {
+    if (level >= Feature.FEATURE_MACHINES_VALUE) {
+      return status;
+    }
+    var older = status.toBuilder().clearPorts().clearVm();
+    status.getPortsList().stream()
+        .filter(
+            port ->
+                level >= Feature.FEATURE_OPERATIONS_VALUE
+                    || port.getProtocol() != Protocol.PROTOCOL_SCTP)
+        .map(port -> port.toBuilder().clearHostAddr().build())
+        .forEach(older::addPorts);
+    if (level < Feature.FEATURE_NETWORKS_VALUE) {
+      older.getPortsBuilderList().forEach(PortConfig.Builder::clearTaskAddr);
+    }
+    return older.build();
+  }
+}

@@ -1,0 +1,122 @@
+package dev.skein.manager.session.feed;
+
+import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ObjectChange;
+import dev.skein.state.Revisions;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Computes the assignments sent to nodes. Pure functions of the replicated state.
+public final class AssignmentBuilder {
+
+  private AssignmentBuilder() {}
+
+  /// Whether the scheduler has assigned the task to a node.
+  public static boolean isAssigned(Task task) {
+    return !task.getNodeId().isEmpty()
+        && !TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_ASSIGNED);
+  }
+
+  /// The update that a change sends to the task's node; null for none.
+  public static @Nullable AssignedTask update(ClusterState state, ObjectChange<Task> change) {
+    var before = change.before();
+    var after = change.after();
+    if (after == null || !isAssigned(after)) {
+      return null;
+    }
+    if (before == null || !isAssigned(before) || !before.getNodeId().equals(after.getNodeId())) {
+      return full(state, after);
+    }
+    var desiredMoved = before.getDesiredState() != after.getDesiredState();
+    var orphaned =
+        before.getStatus().getState() != after.getStatus().getState()
+            && after.getStatus().getState() == TaskState.TASK_STATE_ORPHANED;
+    return desiredMoved || orphaned ? withReplica(state, after).build() : null;
+  }
+
+  /// The task with everything its node needs to run it. Ended tasks carry no spec.
+  public static AssignedTask full(ClusterState state, Task task) {
+    var assigned = withReplica(state, task);
+    var service = state.service(task.getServiceId());
+    if (service == null || TaskStates.isTerminal(task.getStatus().getState())) {
+      return assigned.build();
+    }
+    assigned
+        .setServiceName(service.getSpec().getName())
+        .setFreshDisk(KeptDisks.isExchanged(service));
+    if (Revisions.isCurrent(service, task)) {
+      assigned.setSpec(expanded(state, service, task, service.getSpec().getTaskTemplate()));
+    } else {
+      var revision = Revisions.find(service, task.getSpecVersion());
+      if (revision != null) {
+        assigned.setSpec(expanded(state, service, task, revision.getTask()));
+      }
+    }
+    var node = state.node(task.getNodeId());
+    if (node != null && FileDelivery.hasTemplate(assigned.getSpec(), state)) {
+      assigned.setTemplateContext(TaskTemplates.context(service, node, task).toString());
+    }
+    return assigned.addAllPorts(ports(state, task)).build();
+  }
+
+  /// A stack may become a project while its task runs, so every update names the replica.
+  private static AssignedTask.Builder withReplica(ClusterState state, Task task) {
+    var assigned = AssignedTask.newBuilder().setTask(task);
+    var service = state.service(task.getServiceId());
+    return service != null && VolumeLocator.handsOn(state, service)
+        ? assigned.setReplica(service.getSpec().getName() + "." + task.getSlot())
+        : assigned;
+  }
+
+  private static TaskSpec expanded(ClusterState state, Service service, Task task, TaskSpec spec) {
+    var node = state.node(task.getNodeId());
+    return TaskTemplates.expanded(
+        withDefaults(state, spec), service, node == null ? Node.getDefaultInstance() : node, task);
+  }
+
+  /// A container without log options of its own gets the cluster's when it starts.
+  private static TaskSpec withDefaults(ClusterState state, TaskSpec spec) {
+    var cluster = state.cluster();
+    if (cluster == null
+        || !cluster.getSpec().getTaskDefaults().hasLogDriver()
+        || spec.hasLogDriver()
+        || !RuntimeKind.of(spec).has(RuntimeKind.Trait.LOG_OPTIONS)) {
+      return spec;
+    }
+    return spec.toBuilder()
+        .setLogDriver(cluster.getSpec().getTaskDefaults().getLogDriver())
+        .build();
+  }
+
+  /// The service's ports at the task's revision. At the current revision they include the allocated
+  /// published ports. Those for routes come last.
+  public static List<PortConfig> ports(ClusterState state, Task task) {
+    var service = state.service(task.getServiceId());
+    var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+    if (service == null || revision == null) {
+      return List.of();
+    }
+    var allocated = service.getEndpoint().getPortsList();
+    var ports =
+        new ArrayList<>(
+            Revisions.isCurrent(service, task) && !allocated.isEmpty()
+                ? allocated
+                : revision.getEndpoint().getPortsList());
+    revision.getEndpoint().getRoutePortsList().forEach(target -> ports.add(RoutePorts.of(target)));
+    return ports;
+  }
+}

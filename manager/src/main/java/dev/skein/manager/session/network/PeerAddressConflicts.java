@@ -1,0 +1,86 @@
+package dev.skein.manager.session.network;
+
+import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
+import dev.skein.model.NumericAddress;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.NetworkPeer;
+import dev.skein.proto.v1.Node;
+import dev.skein.state.ClusterState;
+import java.net.InetAddress;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/// Nodes report their own data addresses and WireGuard keys. Each belongs to the node that had it
+/// first, so that no node can take or cut another's encrypted traffic. Pure.
+public final class PeerAddressConflicts {
+
+  private PeerAddressConflicts() {}
+
+  /// A node's report as the state may hold it: without another node's key, and with the time of a
+  /// new address.
+  public static Node admitted(ClusterState state, Node before, Node reported, Instant now) {
+    var node = reported.toBuilder();
+    var key = reported.getDescription().getWireguardKey();
+    if (!key.isEmpty()
+        && !key.equals(before.getDescription().getWireguardKey())
+        && state.nodes().values().stream()
+            .anyMatch(other -> key.equals(other.getDescription().getWireguardKey()))) {
+      node.getDescriptionBuilder().clearWireguardKey();
+    }
+    if (keepsTimes(state) && !address(reported).equals(address(before))) {
+      node.setDataPathSince(Times.timestamp(now));
+    }
+    return node.build();
+  }
+
+  /// The nodes that take part in overlay networks, by id. WireGuard gives an address to the last
+  /// key that names it, so a node that yields its address to another is listed without its key.
+  static Map<String, NetworkPeer> peers(ClusterState state) {
+    var claimants = new HashMap<Optional<InetAddress>, List<Node>>();
+    for (var node : state.nodes().values()) {
+      if (!node.getDescription().getWireguardKey().isEmpty()) {
+        claimants.computeIfAbsent(address(node), _ -> new ArrayList<>()).add(node);
+      }
+    }
+    var peers = new TreeMap<String, NetworkPeer>();
+    for (var node : state.nodes().values()) {
+      var peer = NetworkMembers.peer(node);
+      if (peer != null) {
+        var rivals = claimants.getOrDefault(address(node), List.of());
+        var yields = rivals.stream().anyMatch(rival -> yields(state, node, rival));
+        peers.put(node.getId(), yields ? peer.toBuilder().clearWireguardKey().build() : peer);
+      }
+    }
+    return peers;
+  }
+
+  /// A node that is down yields to its successor. If nobody knows which was first, both yield.
+  private static boolean yields(ClusterState state, Node node, Node rival) {
+    if (rival.getId().equals(node.getId()) || NetworkMembers.peer(rival) == null) {
+      return false;
+    }
+    if (NodeStates.isDown(node) != NodeStates.isDown(rival)) {
+      return NodeStates.isDown(node);
+    }
+    return !keepsTimes(state) || !since(node).isBefore(since(rival));
+  }
+
+  private static Instant since(Node node) {
+    return Times.instant(node.hasDataPathSince() ? node.getDataPathSince() : node.getCreatedAt());
+  }
+
+  private static boolean keepsTimes(ClusterState state) {
+    return Features.level(state.cluster()) >= Feature.FEATURE_OPERATIONS_VALUE;
+  }
+
+  private static Optional<InetAddress> address(Node node) {
+    return NumericAddress.parse(NetworkMembers.dataPathAddr(node));
+  }
+}

@@ -1,0 +1,151 @@
+package dev.skein.manager.upgrade;
+
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.model.Mode;
+import dev.skein.model.NodeStates;
+import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpgradeBaseline;
+import dev.skein.state.ClusterState;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Judges the cluster before and after one node's daemon is replaced. Trouble that was there before
+/// does not count against the new daemon.
+///
+/// @param reachable Raft ids of the managers that answer the leader, its own included
+record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
+  /// Tasks that a baseline names. The others count only through their services.
+  private static final int TASKS_MAX = 500;
+
+  private record Trouble(long size, String text) {}
+
+  /// Why the cluster can't risk the node now.
+  Optional<String> obstacle() {
+    if (!NodeStates.isReady(node)) {
+      return Optional.of("it is not ready");
+    }
+    var managers = state.nodes().values().stream().filter(Node::hasManagerStatus).toList();
+    var away = managers.stream().filter(this::isUnreachable).map(NodeNames::of).toList();
+    if (node.hasManagerStatus()
+        && !away.isEmpty()
+        && managers.size() - away.size() - 1 <= managers.size() / 2) {
+      return Optional.of(
+          "restarting it would lose the quorum; unreachable managers: " + String.join(", ", away));
+    }
+    return replicas()
+        .map(Task::getServiceId)
+        .distinct()
+        .map(state::service)
+        .filter(Objects::nonNull)
+        .filter(this::hasSpentItsBudget)
+        .findFirst()
+        .map(
+            service ->
+                "service %s has used up its --max-unavailable"
+                    .formatted(service.getSpec().getName()));
+  }
+
+  private boolean hasSpentItsBudget(Service service) {
+    var budget = DisruptionBudget.of(state, service);
+    return budget.unavailable() > 0 && budget.left() == 0;
+  }
+
+  UpgradeBaseline baseline() {
+    var baseline = UpgradeBaseline.newBuilder();
+    troubles().forEach((key, trouble) -> baseline.putTroubles(key, trouble.size()));
+    replicas()
+        .filter(task -> task.getRestartStreak() == 0)
+        .limit(TASKS_MAX)
+        .forEach(task -> baseline.addTaskIds(task.getId()));
+    node.getDescription().getCapabilitiesList().stream()
+        .filter(Capability::getAvailable)
+        .forEach(capability -> baseline.addCapabilities(capability.getName()));
+    return baseline.build();
+  }
+
+  /// A task of the node that has failed since the baseline. Waiting does not mend that.
+  Optional<String> lostTask(UpgradeBaseline before) {
+    for (var id : before.getTaskIdsList()) {
+      var task = state.task(id);
+      if (task != null && task.getStatus().getState() == TaskState.TASK_STATE_FAILED) {
+        return Optional.of("task %s failed (%s)".formatted(id, task.getStatus().getErr()));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /// Something that is worse than in the baseline.
+  Optional<String> regression(UpgradeBaseline before) {
+    for (var capability : node.getDescription().getCapabilitiesList()) {
+      if (!capability.getAvailable()
+          && before.getCapabilitiesList().contains(capability.getName())) {
+        return Optional.of(lacks(capability));
+      }
+    }
+    return troubles().entrySet().stream()
+        .filter(now -> now.getValue().size() > before.getTroublesOrDefault(now.getKey(), 0))
+        .map(now -> now.getValue().text())
+        .findFirst();
+  }
+
+  private Map<String, Trouble> troubles() {
+    var found = new TreeMap<String, Trouble>();
+    for (var each : state.nodes().values()) {
+      if (!NodeStates.isReady(each)) {
+        found.put(each.getId(), new Trouble(2, "node " + NodeNames.of(each) + " is not ready"));
+      } else if (isUnreachable(each)) {
+        found.put(
+            each.getId(), new Trouble(1, "manager " + NodeNames.of(each) + " is unreachable"));
+      }
+    }
+    for (var service : state.services().values()) {
+      var missing = isLasting(service) ? DisruptionBudget.of(state, service).unavailable() : 0;
+      if (missing > 0) {
+        found.put(
+            service.getId(),
+            new Trouble(
+                missing,
+                "service %s lacks %d of its replicas"
+                    .formatted(service.getSpec().getName(), missing)));
+      }
+    }
+    // A node lists a port only while it can't serve it.
+    for (var capability : node.getDescription().getCapabilitiesList()) {
+      if (!capability.getAvailable() && capability.getName().startsWith("published port ")) {
+        found.put(capability.getName(), new Trouble(1, lacks(capability)));
+      }
+    }
+    return found;
+  }
+
+  private static String lacks(Capability capability) {
+    return "it lacks '%s' (%s)".formatted(capability.getName(), capability.getReason());
+  }
+
+  private Stream<Task> replicas() {
+    return state.tasksOfNode(node.getId()).stream()
+        .filter(task -> DisruptionBudget.isAvailable(task, state))
+        .filter(task -> isLasting(state.service(task.getServiceId())));
+  }
+
+  private static boolean isLasting(@Nullable Service service) {
+    return service != null
+        && ServiceStates.getsTasks(service)
+        && !Mode.of(service.getSpec()).isJob();
+  }
+
+  private boolean isUnreachable(Node some) {
+    return some.hasManagerStatus() && !reachable.contains(some.getManagerStatus().getRaftId());
+  }
+}

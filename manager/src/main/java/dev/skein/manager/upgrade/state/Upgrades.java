@@ -1,0 +1,66 @@
+package dev.skein.manager.upgrade.state;
+
+import static dev.skein.proto.v1.UpgradeState.UPGRADE_STATE_PREPARING;
+import static dev.skein.proto.v1.UpgradeState.UPGRADE_STATE_ROLLING;
+import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_INSTALLING;
+import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_KEEPING;
+import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_REVERTING;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Upgrade;
+import dev.skein.proto.v1.UpgradeStep;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// What the replicated state says about upgrades.
+public final class Upgrades {
+  private Upgrades() {}
+
+  /// The running or last upgrade; an empty one if there was none.
+  public static Upgrade of(ClusterState state) {
+    var cluster = state.cluster();
+    return cluster == null ? Upgrade.getDefaultInstance() : cluster.getUpgrade();
+  }
+
+  public static boolean isRunning(Upgrade upgrade) {
+    return upgrade.getState() == UPGRADE_STATE_PREPARING
+        || upgrade.getState() == UPGRADE_STATE_ROLLING;
+  }
+
+  /// The id of the node whose daemon is being replaced, or "". It must not count as down.
+  public static String restarting(ClusterState state) {
+    var step = isRunning(of(state)) ? unsettled(of(state)) : null;
+    return step == null ? "" : step.getNodeId();
+  }
+
+  /// Whether a manager may still return to an older program. The feature level must wait for that.
+  public static boolean mayGoBack(ClusterState state) {
+    var step = unsettled(of(state));
+    var node = step == null ? null : state.node(step.getNodeId());
+    return isRunning(of(state)) || (node != null && node.hasManagerStatus());
+  }
+
+  /// The step that has begun and has no known outcome; there is at most one.
+  public static @Nullable UpgradeStep unsettled(Upgrade upgrade) {
+    for (var step : upgrade.getStepsList()) {
+      if (step.getState() == UPGRADE_STEP_STATE_INSTALLING
+          || step.getState() == UPGRADE_STEP_STATE_KEEPING
+          || step.getState() == UPGRADE_STEP_STATE_REVERTING) {
+        return step;
+      }
+    }
+    return null;
+  }
+
+  /// How long a node waits for the verdict on its new daemon.
+  public static Duration trial(Upgrade upgrade) {
+    return Times.duration(upgrade.getTimeout()).plus(Times.duration(upgrade.getMonitor()));
+  }
+
+  /// The version that a node last reported.
+  public static String version(Node node) {
+    return node.getDescription().getEngine().getEngineVersion();
+  }
+}

@@ -1,0 +1,13 @@
+package dev.skein.state;
+
+/// The outcome of one proposed change set.
+public sealed interface ChangeOutcome {
+  /// All of its changes are in the state.
+  record Accepted() implements ChangeOutcome {}
+
+  /// None of its changes are: it conflicts with the state. The proposer plans again.
+  record Conflict(String message) implements ChangeOutcome {}
+
+  /// The shared instance.
+  ChangeOutcome ACCEPTED = new Accepted();
+}

@@ -6,17 +6,17 @@ import dev.skein.api.access.UserRateLimiter;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.dashboard.Dashboard;
+import dev.skein.api.endpoint.OperationTable;
+import dev.skein.api.endpoint.system.MonitorEndpoints;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.ApiLimits;
 import dev.skein.api.http.ApiVersion;
+import dev.skein.api.http.EndpointMatcher;
 import dev.skein.api.http.HttpServer;
-import dev.skein.api.http.Router;
 import dev.skein.api.http.WarmUp;
 import dev.skein.api.operation.Access;
 import dev.skein.api.operation.AccessGate;
 import dev.skein.api.operation.PrincipalResolver;
-import dev.skein.api.route.RouteTable;
-import dev.skein.api.route.system.MonitorRoutes;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -62,8 +62,9 @@ public final class ApiServer implements AutoCloseable {
       throws IOException {
     socket = config.socket();
     var logins = new Authenticator(node, control, monitor, clock);
-    var table = RouteTable.of(config, control, node, monitor, this::dashboardUrl, clock, random);
-    var router = new Router(new PrincipalResolver(node, logins).before(table));
+    var table =
+        OperationTable.of(config, control, node, monitor, this::dashboardUrl, clock, random);
+    var router = new EndpointMatcher(new PrincipalResolver(node, logins).before(table));
     http = new HttpServer(config.limits(), router, headers(config));
     var sessions =
         new SessionLogin(logins, control, monitor, new UserRateLimiter("logins", 60, clock));
@@ -72,9 +73,9 @@ public final class ApiServer implements AutoCloseable {
       http.listenUnix(config.socket());
       tlsAddress = config.tls() == null ? null : http.listenTls(config.tls());
       if (config.metrics() != null) {
-        var checks = new MonitorRoutes(monitor).operations(Access.OPEN);
+        var checks = new MonitorEndpoints(monitor).operations(Access.OPEN);
         var routes = new AccessGate(node, monitor, clock).routes(checks);
-        monitoring = new HttpServer(ApiLimits.MONITORING, new Router(routes), Map.of());
+        monitoring = new HttpServer(ApiLimits.MONITORING, new EndpointMatcher(routes), Map.of());
         monitoring.listenPlain(config.metrics());
       }
     } catch (IOException e) {

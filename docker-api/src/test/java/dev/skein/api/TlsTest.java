@@ -7,10 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.ApiLimits;
+import dev.skein.api.http.EndpointMatcher;
 import dev.skein.api.http.HttpServer;
+import dev.skein.api.http.PathPattern;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.http.Router;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -82,8 +82,9 @@ class TlsTest {
           sink.write((total + " bytes\n").getBytes(UTF_8));
         };
     var router =
-        new Router(
-            List.of(Route.of("POST", "/count", _ -> new Response.Upgraded("text/plain", count))));
+        new EndpointMatcher(
+            List.of(
+                PathPattern.of("POST", "/count", _ -> new Response.Upgraded("text/plain", count))));
     try (var server = new HttpServer(ApiLimits.DEFAULT, router, Map.of());
         var socket = ours.clientContext(ours.issue("client")).getSocketFactory().createSocket()) {
       socket.connect(server.listenTls(tls));

@@ -1,7 +1,7 @@
 package dev.skein.api.access;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Client;
+import dev.skein.api.http.ClientIdentity;
 import dev.skein.model.NumericAddress;
 import java.time.Duration;
 import java.time.Instant;
@@ -46,7 +46,10 @@ final class FailedLoginLimiter {
       since = now;
       failures.clear();
     }
-    var key = NumericAddress.parse(address.split("%", 2)[0]).map(Client::network).orElse("socket");
+    var key =
+        NumericAddress.parse(address.split("%", 2)[0])
+            .map(ClientIdentity::network)
+            .orElse("socket");
     return failures.size() < ADDRESSES_MAX || failures.containsKey(key) ? key : "others";
   }
 }

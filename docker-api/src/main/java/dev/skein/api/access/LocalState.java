@@ -3,7 +3,7 @@ package dev.skein.api.access;
 import com.google.protobuf.Empty;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Failures;
+import dev.skein.api.http.ErrorResponses;
 import dev.skein.proto.v1.TokensGrpc;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -90,7 +90,7 @@ final class LocalState {
       var isOlder = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
       return isOlder && state().objects(Kinds.TOKEN).size() == 0
           ? null
-          : Failures.message(e.getStatus());
+          : ErrorResponses.message(e.getStatus());
     }
     if (!node.awaitReplica(deadline, () -> state().index() >= index)) {
       return "it lags behind the leader";

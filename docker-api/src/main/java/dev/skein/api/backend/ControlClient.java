@@ -3,7 +3,7 @@ package dev.skein.api.backend;
 import static dev.skein.api.http.ApiException.unavailable;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Client;
+import dev.skein.api.http.ClientIdentity;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.ControlGrpc.ControlBlockingV2Stub;
 import dev.skein.proto.v1.Filter;
@@ -65,7 +65,7 @@ public final class ControlClient {
   /// @return false if another leader would not help, or if the client has gone
   public boolean awaitRetry(Status end) throws InterruptedException {
     return (end.getCode() == Status.Code.UNAVAILABLE || end.getCode() == Status.Code.CANCELLED)
-        && !Client.leavesWithin(RETRY_PAUSE);
+        && !ClientIdentity.leavesWithin(RETRY_PAUSE);
   }
 
   /// As [#call()], for upgrades.

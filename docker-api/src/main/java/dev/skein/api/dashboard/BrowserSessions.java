@@ -6,9 +6,9 @@ import dev.skein.api.access.Authenticator;
 import dev.skein.api.access.SessionLogin;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Client;
-import dev.skein.api.http.Head;
+import dev.skein.api.http.ClientIdentity;
 import dev.skein.api.http.Request;
+import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.WebSocket;
@@ -48,9 +48,9 @@ final class BrowserSessions {
     this.clock = clock;
   }
 
-  Response logIn(Head head, String cookie, ByteString body) throws Exception {
+  Response logIn(RequestHead head, String cookie, ByteString body) throws Exception {
     var code = UserText.pasted(DashboardCall.text(Request.json(body), "Code"));
-    var session = sessions.begin(code, Client.current().from());
+    var session = sessions.begin(code, ClientIdentity.current().from());
     var text = session.getToken();
     var half = text.length() - KEY_CHARS;
     var seconds = session.getExpiresAt().getSeconds() - clock.instant().getEpochSecond();
@@ -59,13 +59,14 @@ final class BrowserSessions {
     return withCookie(head, cookie + "=" + text.substring(0, half), seconds, answer);
   }
 
-  Response logOut(Head head, String cookie) throws Exception {
+  Response logOut(RequestHead head, String cookie) throws Exception {
     sessions.end(
-        authenticate(session(head, cookie, head.header("X-Skein-Key"))), Client.current().from());
+        authenticate(session(head, cookie, head.header("X-Skein-Key"))),
+        ClientIdentity.current().from());
     return withCookie(head, cookie + "=", 0, new JsonObject());
   }
 
-  private static Response withCookie(Head head, String pair, long seconds, JsonObject body) {
+  private static Response withCookie(RequestHead head, String pair, long seconds, JsonObject body) {
     var cookie = pair + "; Path=/; HttpOnly; SameSite=Strict; Max-Age=" + seconds;
     return new Response.Text(
         200,
@@ -77,7 +78,7 @@ final class BrowserSessions {
             cookie + (head.isSecure() ? "; Secure" : "")));
   }
 
-  private static String session(Head head, String name, String key) {
+  private static String session(RequestHead head, String name, String key) {
     for (var cookie : ServerCookieDecoder.STRICT.decodeAll(head.header("Cookie"))) {
       if (cookie.name().equals(name) && key.length() == KEY_CHARS) {
         return cookie.value() + key;
@@ -87,12 +88,12 @@ final class BrowserSessions {
   }
 
   private Principal authenticate(String session) throws InterruptedException {
-    var from = Client.current().from();
+    var from = ClientIdentity.current().from();
     return sessions.logins().authenticate(session, TokenKind.TOKEN_KIND_SESSION, from);
   }
 
   /// Serves a tab from its first message to its end.
-  void hold(WebSocket socket, Head head, String cookie, Responder api)
+  void hold(WebSocket socket, RequestHead head, String cookie, Responder api)
       throws IOException, InterruptedException {
     try {
       var first = socket.receive();

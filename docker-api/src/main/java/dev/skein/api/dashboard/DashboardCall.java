@@ -5,8 +5,8 @@ import com.google.gson.JsonPrimitive;
 import com.google.protobuf.ByteString;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ApiLimits;
-import dev.skein.api.http.Failures;
-import dev.skein.api.http.Head;
+import dev.skein.api.http.ErrorResponses;
+import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
 import io.grpc.Context;
@@ -62,11 +62,12 @@ record DashboardCall(
 
   /// Makes the call as Skein's own client does, for the context's caller.
   Response askOf(Responder api, Context context) {
-    var head = new Head(method, path, new DefaultHttpHeaders().set("User-Agent", "skein"), false);
+    var head =
+        new RequestHead(method, path, new DefaultHttpHeaders().set("User-Agent", "skein"), false);
     try {
       return context.call(() -> api.answer(head, body));
     } catch (Exception e) {
-      return Failures.answer(e, !isRead());
+      return ErrorResponses.answer(e, !isRead());
     }
   }
 }

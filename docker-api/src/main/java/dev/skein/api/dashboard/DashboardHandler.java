@@ -2,7 +2,7 @@ package dev.skein.api.dashboard;
 
 import com.google.protobuf.ByteString;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Head;
+import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.WebSocket;
@@ -19,7 +19,7 @@ record DashboardHandler(
       Pattern.compile("(\\[[0-9a-f:.]+]|[a-z0-9._-]+)(?::([0-9]{1,5}))?");
 
   @Override
-  public Response answer(Head head, ByteString body) throws Exception {
+  public Response answer(RequestHead head, ByteString body) throws Exception {
     var path = head.uri().split("\\?", 2)[0];
     var method = head.method();
     var isSession = path.equals("/skein/v1/session");
@@ -45,7 +45,7 @@ record DashboardHandler(
     return file == null ? api.answer(head, body) : file;
   }
 
-  private static void requireOrigin(Head head) {
+  private static void requireOrigin(RequestHead head) {
     var own = (head.isSecure() ? "https://" : "http://") + head.header("Host");
     if (!head.header("Origin").equalsIgnoreCase(own)) {
       throw new ApiException(403, "the header Origin must be " + own);
@@ -54,7 +54,7 @@ record DashboardHandler(
 
   /// Checks the host against DNS rebinding. Cookies ignore ports, so the name has the port that the
   /// browser sees: several clusters may share a host name.
-  private String cookieName(Head head) {
+  private String cookieName(RequestHead head) {
     var host = HOST.matcher(LetterCase.lower(head.header("Host")));
     if (!host.matches() || !isOwnName.test(host.group(1).replaceAll("[\\[\\]]", ""))) {
       var advice = head.isSecure() ? ": add it with 'skein swarm update --api-name'" : "";

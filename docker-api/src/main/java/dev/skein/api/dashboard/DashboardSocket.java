@@ -5,8 +5,8 @@ import static com.google.protobuf.ByteString.copyFromUtf8;
 import com.google.gson.JsonObject;
 import com.google.protobuf.ByteString;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Client;
-import dev.skein.api.http.Failures;
+import dev.skein.api.http.ClientIdentity;
+import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
@@ -40,7 +40,7 @@ final class DashboardSocket {
 
   private final WebSocket socket;
   private final Principal principal;
-  private final String address = Client.current().from();
+  private final String address = ClientIdentity.current().from();
   private final Responder api;
   private final SharedWatches watches;
   private final Map<Integer, Running> running = new ConcurrentHashMap<>();
@@ -72,7 +72,7 @@ final class DashboardSocket {
           receive(id, message);
         } catch (ApiException e) {
           cancel(id);
-          send(id, CallResponse.of(Failures.answer(e, false)).last());
+          send(id, CallResponse.of(ErrorResponses.answer(e, false)).last());
         }
       }
     } finally {
@@ -176,7 +176,7 @@ final class DashboardSocket {
     } catch (IOException e) {
       return CallResponse.of(Response.error(503, "the stream broke off: " + e.getMessage())).last();
     } catch (Exception e) {
-      return CallResponse.of(Failures.answer(e, false)).last();
+      return CallResponse.of(ErrorResponses.answer(e, false)).last();
     }
   }
 

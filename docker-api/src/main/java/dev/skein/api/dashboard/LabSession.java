@@ -5,7 +5,7 @@ import dev.skein.api.access.Authenticator;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Head;
+import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
 import dev.skein.model.Credential;
@@ -62,7 +62,7 @@ final class LabSession implements Responder {
   }
 
   @Override
-  public Response answer(Head head, ByteString body) throws Exception {
+  public Response answer(RequestHead head, ByteString body) throws Exception {
     calls.incrementAndGet();
     try {
       if (!LAB.matcher(head.uri()).matches() || admin() == null) {

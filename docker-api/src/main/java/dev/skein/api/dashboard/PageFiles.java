@@ -2,7 +2,7 @@ package dev.skein.api.dashboard;
 
 import com.google.protobuf.ByteString;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Head;
+import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Response;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -44,7 +44,7 @@ final class PageFiles {
   }
 
   /// Null if the path names no file.
-  @Nullable Response answer(String path, Head head) throws IOException {
+  @Nullable Response answer(String path, RequestHead head) throws IOException {
     if (path.equals("/")) {
       require();
     }

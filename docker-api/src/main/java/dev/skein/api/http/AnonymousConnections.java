@@ -73,7 +73,7 @@ final class AnonymousConnections {
 
   private static String network(Channel connection) {
     return connection.remoteAddress() instanceof InetSocketAddress peer
-        ? Client.network(peer.getAddress())
+        ? ClientIdentity.network(peer.getAddress())
         : "";
   }
 }

@@ -47,7 +47,7 @@ final class Exchange implements Runnable {
   private final String uri;
   private final HttpMethod method;
   private final HttpVersion version;
-  private final Head request;
+  private final RequestHead request;
   private final ByteString body;
   private final boolean keepAlive;
   private final boolean asksUpgrade;
@@ -66,8 +66,8 @@ final class Exchange implements Runnable {
     this.channel = channel;
     this.server = server;
     var isSecure = channel.pipeline().get(SslHandler.class) != null;
-    this.request = new Head(head.method().name(), head.uri(), head.headers(), isSecure);
-    var client = Client.context(channel).withValue(Head.CURRENT, request);
+    this.request = new RequestHead(head.method().name(), head.uri(), head.headers(), isSecure);
+    var client = ClientIdentity.context(channel).withValue(RequestHead.CURRENT, request);
     this.context = upload == null ? client.withCancellation() : upload.within(client);
     this.uri = head.uri();
     this.method = head.method();
@@ -115,7 +115,7 @@ final class Exchange implements Runnable {
       return context.call(() -> server.responder().answer(request, body));
     } catch (Exception e) {
       var change = !method.equals(HttpMethod.GET) && !method.equals(HttpMethod.HEAD);
-      return Failures.answer(e, change);
+      return ErrorResponses.answer(e, change);
     }
   }
 

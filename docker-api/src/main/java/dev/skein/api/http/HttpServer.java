@@ -2,7 +2,7 @@ package dev.skein.api.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.api.http.Client.Trust;
+import dev.skein.api.http.ClientIdentity.Trust;
 import dev.skein.model.KeyFiles;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.Unpooled;
@@ -184,7 +184,7 @@ public final class HttpServer implements AutoCloseable {
         new ServerBootstrap()
             .group(eventLoop)
             .channel(type)
-            .childAttr(Client.TRUST, trust)
+            .childAttr(ClientIdentity.TRUST, trust)
             .childHandler(
                 new ChannelInitializer<Channel>() {
                   @Override

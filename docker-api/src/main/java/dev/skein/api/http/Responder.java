@@ -2,9 +2,9 @@ package dev.skein.api.http;
 
 import com.google.protobuf.ByteString;
 
-/// Answers all requests of a server, each on its own virtual thread. [Failures] turns exceptions
-/// into answers.
+/// Answers all requests of a server, each on its own virtual thread. [ErrorResponses] turns
+/// exceptions into answers.
 @FunctionalInterface
 public interface Responder {
-  Response answer(Head head, ByteString body) throws Exception;
+  Response answer(RequestHead head, ByteString body) throws Exception;
 }

@@ -63,7 +63,7 @@ public final class WebSocket extends SimpleChannelInboundHandler<WebSocketFrame>
   }
 
   /// Whether the request is a handshake that can be accepted.
-  public static boolean isAskedBy(Head head) {
+  public static boolean isAskedBy(RequestHead head) {
     return head.method().equals("GET")
         && head.headers().containsValue("Connection", "upgrade", true)
         && head.header("Upgrade").equalsIgnoreCase("websocket")
@@ -72,13 +72,13 @@ public final class WebSocket extends SimpleChannelInboundHandler<WebSocketFrame>
   }
 
   /// Answers the handshake and takes the place of the HTTP codec.
-  static WebSocket accept(Head head, Channel channel) {
+  static WebSocket accept(RequestHead head, Channel channel) {
     var socket = new WebSocket(channel);
     channel.eventLoop().submit(() -> socket.takeOver(head)).syncUninterruptibly();
     return socket;
   }
 
-  private void takeOver(Head head) {
+  private void takeOver(RequestHead head) {
     channel.closeFuture().addListener(_ -> end());
     if (channel.isActive()) {
       var request = new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, head.uri());

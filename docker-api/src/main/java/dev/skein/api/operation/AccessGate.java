@@ -5,11 +5,11 @@ import dev.skein.api.access.UserRateLimiter;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Client;
-import dev.skein.api.http.Failures;
+import dev.skein.api.http.ClientIdentity;
+import dev.skein.api.http.ErrorResponses;
+import dev.skein.api.http.PathPattern;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.AuditOutcome;
@@ -47,7 +47,7 @@ public final class AccessGate {
   /// The current context for requests of a principal that the caller has authenticated. The caller
   /// must also end them; see [dev.skein.api.access.Authenticator#watch].
   public static Context as(Principal principal, String address) {
-    var client = new Client(principal.getUser(), address, Client.Trust.NOBODY);
+    var client = new ClientIdentity(principal.getUser(), address, ClientIdentity.Trust.NOBODY);
     return client.asCurrent().withValue(PrincipalResolver.GIVEN, principal);
   }
 
@@ -58,13 +58,13 @@ public final class AccessGate {
   }
 
   /// The routes that serve the operations, in the same order.
-  public List<Route> routes(List<Operation<?, ?>> operations) {
+  public List<PathPattern> routes(List<Operation<?, ?>> operations) {
     return operations.stream().map(this::route).toList();
   }
 
-  private Route route(Operation<?, ?> operation) {
+  private PathPattern route(Operation<?, ?> operation) {
     var signature = operation.declaration().signature();
-    return Route.of(signature.method(), signature.path(), http -> answer(operation, http));
+    return PathPattern.of(signature.method(), signature.path(), http -> answer(operation, http));
   }
 
   private <Q extends Message, A> Response answer(Operation<Q, A> operation, Request http)
@@ -97,7 +97,7 @@ public final class AccessGate {
       response = operation.reply().writer().apply(answer).at(request.index());
       entry.answered(operation.reply(), answer, response);
     } catch (Exception e) {
-      response = Failures.answer(e, !declaration.signature().method().equals("GET"));
+      response = ErrorResponses.answer(e, !declaration.signature().method().equals("GET"));
       entry.failed(e, response);
     }
     // Before the client can learn the outcome.

@@ -1,7 +1,7 @@
 package dev.skein.api.operation;
 
 import com.google.protobuf.Message;
-import dev.skein.api.http.Client;
+import dev.skein.api.http.ClientIdentity;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.SpecChanges;
@@ -75,7 +75,7 @@ final class AuditEntry {
   AuditEntry(OperationBuilder<?> declaration, Request request, @Nullable ClusterState state) {
     this.declaration = declaration;
     this.request = request;
-    var client = Client.current();
+    var client = ClientIdentity.current();
     var action = declaration.signature().action();
     record.setUser(client.user()).setFrom(client.from()).setAction(action);
     target(request.query("name"));

@@ -17,8 +17,8 @@ import java.util.stream.Stream;
 public record Operation<Q extends Message, A>(
     OperationBuilder<Q> declaration, Reply<A> reply, Handler<Q, A> handler) {
 
-  /// Answers a request on its own virtual thread, and may block. [dev.skein.api.http.Failures]
-  /// turns exceptions into answers.
+  /// Answers a request on its own virtual thread, and may block.
+  /// [dev.skein.api.http.ErrorResponses] turns exceptions into answers.
   @FunctionalInterface
   public interface Handler<Q extends Message, A> {
     A handle(ApiRequest<Q> request) throws Exception;

@@ -3,11 +3,11 @@ package dev.skein.api.operation;
 import dev.skein.api.access.Authenticator;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Client;
-import dev.skein.api.http.Head;
+import dev.skein.api.http.ClientIdentity;
+import dev.skein.api.http.PathPattern;
 import dev.skein.api.http.Request;
+import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.http.Upload;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Principals;
@@ -27,14 +27,14 @@ public record PrincipalResolver(LocalNode node, Authenticator logins) {
   private static final int USER_CHARS_MAX = 1024;
 
   /// The same routes behind this entrance.
-  public List<Route> before(List<Route> routes) {
+  public List<PathPattern> before(List<PathPattern> routes) {
     return routes.stream()
-        .map(route -> new Route(route.method(), route.segments(), http -> admit(route, http)))
+        .map(route -> new PathPattern(route.method(), route.segments(), http -> admit(route, http)))
         .toList();
   }
 
   /// Answers with the request's principal as [Principals#CURRENT].
-  private Response admit(Route route, Request http) throws Exception {
+  private Response admit(PathPattern route, Request http) throws Exception {
     var given = GIVEN.get();
     var principal = given != null ? given : identify(route);
     var context = Context.current().withValue(Principals.CURRENT, principal);
@@ -45,16 +45,16 @@ public record PrincipalResolver(LocalNode node, Authenticator logins) {
     return within(context, isWatched, response);
   }
 
-  private Principal identify(Route route) throws InterruptedException {
-    var client = Client.current();
+  private Principal identify(PathPattern route) throws InterruptedException {
+    var client = ClientIdentity.current();
     if (route.segments().equals(List.of("_ping"))) {
       return Principals.NOBODY;
     }
-    var token = Authenticator.bearer(Head.current().header("Authorization"));
-    if (token != null && (client.trust() != Client.Trust.ADMIN || isMeantForSkein(token))) {
+    var token = Authenticator.bearer(RequestHead.current().header("Authorization"));
+    if (token != null && (client.trust() != ClientIdentity.Trust.ADMIN || isMeantForSkein(token))) {
       return logins.authenticate(token, TokenKind.TOKEN_KIND_API, client.from());
     }
-    if (client.trust() != Client.Trust.ADMIN) {
+    if (client.trust() != ClientIdentity.Trust.ADMIN) {
       throw ApiException.unauthorized(
           "this needs a token: set SKEIN_TOKEN, or send the header \"Authorization: Bearer TOKEN\"."
               + " An admin makes one with \"skein token create USER\"");
@@ -105,7 +105,7 @@ public record PrincipalResolver(LocalNode node, Authenticator logins) {
   /// @param isWatched whether the connection is closed when the principal's token or rights end
   private Response call(Context context, boolean isWatched, Callable<Response> work)
       throws Exception {
-    var hangUp = Client.hangUp();
+    var hangUp = ClientIdentity.hangUp();
     try (var _ =
         isWatched ? logins.watch(Principals.CURRENT.get(context), _ -> hangUp.run()) : null) {
       return context.call(work);

@@ -55,8 +55,9 @@ class UpgradeTest {
   }
 
   private HttpServer serve(Response.Dialogue dialogue) throws Exception {
-    var route = Route.of("POST", "/start", _ -> new Response.Upgraded("text/plain", dialogue));
-    var server = new HttpServer(ApiLimits.DEFAULT, new Router(List.of(route)), Map.of());
+    var route =
+        PathPattern.of("POST", "/start", _ -> new Response.Upgraded("text/plain", dialogue));
+    var server = new HttpServer(ApiLimits.DEFAULT, new EndpointMatcher(List.of(route)), Map.of());
     server.listenUnix(directory.resolve("s"));
     return server;
   }

@@ -1,8 +1,8 @@
 package dev.skein.system.released;
 
+import dev.skein.api.endpoint.OperationTable;
 import dev.skein.api.http.ApiConfig;
-import dev.skein.api.http.Route;
-import dev.skein.api.route.RouteTable;
+import dev.skein.api.http.PathPattern;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -117,17 +117,17 @@ public final class ProgramSurface {
     return names;
   }
 
-  /// The parameters of `RouteTable.of` differ between releases. No route is called.
+  /// The parameters of `OperationTable.of` differ between releases. No route is called.
   private static List<String> routes() throws ReflectiveOperationException {
     var table =
-        Arrays.stream(RouteTable.class.getMethods())
+        Arrays.stream(OperationTable.class.getMethods())
             .filter(method -> method.getName().equals("of"))
             .findFirst()
             .orElseThrow();
     var arguments = Arrays.stream(table.getParameterTypes()).map(ProgramSurface::unused).toArray();
     return ((List<?>) table.invoke(null, arguments))
         .stream()
-            .map(Route.class::cast)
+            .map(PathPattern.class::cast)
             .map(route -> route.method() + " /" + String.join("/", route.segments()))
             .map(route -> route.replaceAll("\\{\\w+", "{name"))
             .toList();

@@ -10,7 +10,7 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.endpoint.image.ProcessImage;
 import dev.skein.api.endpoint.image.RegistryEndpoints;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Failures;
+import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.model.ImageName;
@@ -126,7 +126,7 @@ public record SettingEndpoints(ControlClient control, RegistryEndpoints registry
     } catch (StatusException e) {
       result.addWarnings(
           "the digest of %s could not be looked up, so nodes may run different versions of it: %s"
-              .formatted(image, Failures.message(e.getStatus())));
+              .formatted(image, ErrorResponses.message(e.getStatus())));
     }
   }
 

@@ -5,7 +5,7 @@ import static dev.skein.api.operation.Access.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ByteStreams;
-import dev.skein.api.backend.Host;
+import dev.skein.api.backend.HostInfo;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
@@ -94,7 +94,7 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
     }
     var tags =
         request.query("repo") == null ? List.<String>of() : List.of(target(request).familiar());
-    var platform = request.query("platform", Host.PLATFORM);
+    var platform = request.query("platform", HostInfo.PLATFORM);
     var settings = ApiException.parsed(() -> new ImageImport(platform, request.values("changes")));
     try (var files = body()) {
       var image = settings.of(files).withTags(tags);
@@ -180,7 +180,7 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
               image.tags().contains(name.toString()) ? List.of(name.familiar()) : List.of()));
     }
     return new Response.Stream(
-        TAR, sink -> ArchiveWriter.write(images, Host.ARCHITECTURE, ByteStreams.of(sink)));
+        TAR, sink -> ArchiveWriter.write(images, HostInfo.ARCHITECTURE, ByteStreams.of(sink)));
   }
 
   private PackedImage read(Image stored) throws IOException {

@@ -4,7 +4,7 @@ import static dev.skein.api.http.ApiException.badRequest;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.api.backend.Host;
+import dev.skein.api.backend.HostInfo;
 import dev.skein.api.http.ApiException;
 import dev.skein.host.oci.BadArchiveException;
 import dev.skein.host.oci.Blob;
@@ -87,7 +87,8 @@ final class ImageDocuments {
 
   /// The configuration for this machine's platform, or else the first.
   JsonObject config() {
-    var own = Platform.newBuilder().setOs(Host.OS).setArchitecture(Host.ARCHITECTURE).build();
+    var own =
+        Platform.newBuilder().setOs(HostInfo.OS).setArchitecture(HostInfo.ARCHITECTURE).build();
     return configs.getOrDefault(own, configs.values().iterator().next());
   }
 

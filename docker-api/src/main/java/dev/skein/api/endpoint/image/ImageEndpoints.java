@@ -7,10 +7,10 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.api.backend.Host;
+import dev.skein.api.backend.HostInfo;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Failures;
+import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
@@ -263,7 +263,7 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
           sink.write(line(PullLine.newBuilder().setStatus(line.getStatus())));
         }
       } catch (StatusException e) {
-        var message = Failures.message(e.getStatus());
+        var message = ErrorResponses.message(e.getStatus());
         var detail = ApiError.newBuilder().setMessage(message);
         sink.write(line(PullLine.newBuilder().setError(message).setErrorDetail(detail)));
       } finally {
@@ -280,7 +280,7 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
       return call.read();
     } catch (StatusException e) {
       if (e.getStatus().getCode() == Status.Code.UNAUTHENTICATED) {
-        throw ApiException.notFound(Failures.message(e.getStatus()));
+        throw ApiException.notFound(ErrorResponses.message(e.getStatus()));
       }
       throw e;
     }
@@ -292,9 +292,11 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
       throw ApiException.badRequest("fromImage is missing: name the image to pull");
     }
     var platform = request.query("platform");
-    if (platform != null && !platform.equals(Host.OS) && !platform.startsWith(Host.PLATFORM)) {
+    if (platform != null
+        && !platform.equals(HostInfo.OS)
+        && !platform.startsWith(HostInfo.PLATFORM)) {
       throw ApiException.badRequest(
-          "this node pulls images for " + Host.PLATFORM + ", not for " + platform);
+          "this node pulls images for " + HostInfo.PLATFORM + ", not for " + platform);
     }
     var tag = request.query("tag");
     return tag == null

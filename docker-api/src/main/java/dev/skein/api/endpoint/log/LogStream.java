@@ -8,7 +8,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.http.ApiVersion;
-import dev.skein.api.http.Failures;
+import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
@@ -106,7 +106,7 @@ public record LogStream(ControlClient control, ObjectKind kind) {
             }
           } catch (StatusException e) {
             // The status line is sent, so report the error in the stream.
-            sink.write(frame(SYSTEM_ERROR, Failures.message(e.getStatus())));
+            sink.write(frame(SYSTEM_ERROR, ErrorResponses.message(e.getStatus())));
           }
         });
   }

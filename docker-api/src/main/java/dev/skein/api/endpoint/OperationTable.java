@@ -1,0 +1,137 @@
+package dev.skein.api.endpoint;
+
+import static dev.skein.api.operation.Access.OPEN;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import com.google.protobuf.Struct;
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.backend.HostInfo;
+import dev.skein.api.backend.LocalContainers;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.ServiceNames;
+import dev.skein.api.endpoint.access.AuditEndpoints;
+import dev.skein.api.endpoint.access.TokenEndpoints;
+import dev.skein.api.endpoint.access.UserEndpoints;
+import dev.skein.api.endpoint.capacity.CapacityEndpoints;
+import dev.skein.api.endpoint.capacity.RearrangeEndpoints;
+import dev.skein.api.endpoint.capacity.StatsEndpoints;
+import dev.skein.api.endpoint.container.ArchiveEndpoints;
+import dev.skein.api.endpoint.container.ContainerEndpoints;
+import dev.skein.api.endpoint.container.ExecEndpoints;
+import dev.skein.api.endpoint.dashboard.DashboardEndpoints;
+import dev.skein.api.endpoint.dashboard.LabEndpoints;
+import dev.skein.api.endpoint.dashboard.SettingEndpoints;
+import dev.skein.api.endpoint.dashboard.ViewEndpoints;
+import dev.skein.api.endpoint.image.ClusterImageEndpoints;
+import dev.skein.api.endpoint.image.ClusterImages;
+import dev.skein.api.endpoint.image.ImageEndpoints;
+import dev.skein.api.endpoint.image.RegistryEndpoints;
+import dev.skein.api.endpoint.network.NetworkEndpoints;
+import dev.skein.api.endpoint.route.RouteEndpoints;
+import dev.skein.api.endpoint.service.ConfigEndpoints;
+import dev.skein.api.endpoint.service.ConvergenceEndpoints;
+import dev.skein.api.endpoint.service.ServiceEndpoints;
+import dev.skein.api.endpoint.service.TaskEndpoints;
+import dev.skein.api.endpoint.stack.StackEndpoints;
+import dev.skein.api.endpoint.swarm.BackupEndpoints;
+import dev.skein.api.endpoint.swarm.NodeEndpoints;
+import dev.skein.api.endpoint.swarm.SwarmEndpoints;
+import dev.skein.api.endpoint.swarm.UpgradeEndpoints;
+import dev.skein.api.endpoint.system.DaemonEndpoints;
+import dev.skein.api.endpoint.system.EventEndpoints;
+import dev.skein.api.endpoint.system.MonitorEndpoints;
+import dev.skein.api.endpoint.system.NodeInventory;
+import dev.skein.api.endpoint.system.SystemEndpoints;
+import dev.skein.api.endpoint.volume.ClusterVolumeEndpoints;
+import dev.skein.api.endpoint.volume.VolumeBackupEndpoints;
+import dev.skein.api.endpoint.volume.VolumeEndpoints;
+import dev.skein.api.http.ApiConfig;
+import dev.skein.api.http.PathPattern;
+import dev.skein.api.http.Response;
+import dev.skein.api.operation.AccessGate;
+import dev.skein.api.operation.OpenApi;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
+import dev.skein.model.Principals;
+import dev.skein.state.Kinds;
+import io.grpc.Channel;
+import io.grpc.ClientInterceptors;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/// The table of all operations of the API.
+public final class OperationTable {
+  private OperationTable() {}
+
+  /// The routes of one daemon.
+  ///
+  /// @param control connects to the leader's control API from any manager
+  /// @param random generates names for unnamed services
+  public static List<PathPattern> of(
+      ApiConfig config,
+      Channel control,
+      LocalNode node,
+      Monitor monitor,
+      DashboardEndpoints.Page dashboard,
+      InstantSource clock,
+      RandomGenerator random) {
+    var gate = new AccessGate(node, monitor, clock);
+    var leader = ClientInterceptors.intercept(control, Principals.vouching(gate::principal));
+    var client = new ControlClient(leader, node, config.limits().callTimeout());
+    var host = HostInfo.read();
+    var names = new ServiceNames(random);
+    var containers = new LocalContainers(node, random);
+    var inventory = new NodeInventory(containers, node, clock);
+    var tasks = new TaskEndpoints(client, node);
+    var images = new ClusterImages(client, node, clock);
+    var table = new ArrayList<Operation<?, ?>>();
+    table.addAll(new SystemEndpoints(config, client, node, inventory, host, clock).operations());
+    table.addAll(new SwarmEndpoints(client, node).operations());
+    table.addAll(new BackupEndpoints(client, node, clock).operations());
+    table.addAll(new NodeEndpoints(client, node).operations());
+    table.addAll(new NetworkEndpoints(client, node, containers, clock).operations());
+    table.addAll(new ServiceEndpoints(client, node, names).operations());
+    table.addAll(new ConvergenceEndpoints(client).operations());
+    table.addAll(new StackEndpoints(client).operations());
+    table.addAll(new RouteEndpoints(client).operations());
+    table.addAll(new UpgradeEndpoints(client).operations());
+    table.addAll(tasks.operations());
+    table.addAll(new ImageEndpoints(node, images, clock).operations());
+    table.addAll(new ClusterImageEndpoints(images).operations());
+    var registry = new RegistryEndpoints(node, images);
+    table.addAll(registry.operations());
+    table.addAll(new ViewEndpoints(client).operations());
+    table.addAll(new SettingEndpoints(client, registry).operations());
+    table.addAll(new ConfigEndpoints(client, Kinds.CONFIG).operations());
+    table.addAll(new ConfigEndpoints(client, Kinds.SECRET).operations());
+    table.addAll(new ContainerEndpoints(containers, node, tasks, host, names, clock).operations());
+    table.addAll(new ArchiveEndpoints(containers).operations());
+    table.addAll(inventory.operations());
+    table.addAll(new ExecEndpoints(containers, node, client, leader).operations());
+    table.addAll(new EventEndpoints(client, node, clock).operations());
+    table.addAll(new StatsEndpoints(client).operations());
+    table.addAll(new CapacityEndpoints(client).operations());
+    table.addAll(new VolumeEndpoints(node).operations());
+    table.addAll(new ClusterVolumeEndpoints(client).operations());
+    table.addAll(new VolumeBackupEndpoints(client).operations());
+    table.addAll(new MonitorEndpoints(monitor).operations(VIEW));
+    table.addAll(new DashboardEndpoints(client, dashboard).operations());
+    table.addAll(new AuditEndpoints(monitor).operations());
+    table.addAll(new UserEndpoints(client).operations());
+    table.addAll(new TokenEndpoints(client).operations());
+    var lab = System.getenv(LabEndpoints.SOCKET_VARIABLE);
+    table.addAll(new LabEndpoints(lab, node, monitor).operations());
+    table.addAll(new RearrangeEndpoints(client).operations());
+    table.addAll(new DaemonEndpoints(config, client, node, host, clock.instant()).operations());
+    table.add(
+        operation("GET /skein/openapi.json", "system.openapi", OPEN)
+            .answers(
+                Reply.view(Struct.class), _ -> Response.json(OpenApi.of(table, config.version()))));
+    table.addAll(UnsupportedEndpoints.operations());
+    return gate.routes(table);
+  }
+}

@@ -1,0 +1,5 @@
+/// The routes of networks.
+@NullMarked
+package dev.skein.api.endpoint.network;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,6 @@
+/// The table of all routes. Each noun has a package below, which translates HTTP and JSON to the
+/// control API.
+@NullMarked
+package dev.skein.api.endpoint;
+
+import org.jspecify.annotations.NullMarked;

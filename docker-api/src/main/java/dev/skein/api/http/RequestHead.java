@@ -1,0 +1,24 @@
+package dev.skein.api.http;
+
+import io.grpc.Context;
+import io.netty.handler.codec.http.EmptyHttpHeaders;
+import io.netty.handler.codec.http.HttpHeaders;
+
+/// A request's line and header fields, before it is routed.
+///
+/// @param headers may hold secrets
+/// @param isSecure whether the request came over TLS
+public record RequestHead(String method, String uri, HttpHeaders headers, boolean isSecure) {
+  static final Context.Key<RequestHead> CURRENT =
+      Context.keyWithDefault("head", new RequestHead("", "", EmptyHttpHeaders.INSTANCE, false));
+
+  /// The head of the request that this thread answers.
+  public static RequestHead current() {
+    return CURRENT.get();
+  }
+
+  /// A field's first value, or "".
+  public String header(String name) {
+    return headers.get(name, "");
+  }
+}

@@ -1,5 +1,0 @@
-/// The routes of this node's containers and volumes.
-@NullMarked
-package dev.skein.api.route.container;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The routes of networks.
-@NullMarked
-package dev.skein.api.route.network;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,0 @@
-/// The table of all routes. Each noun has a package below, which translates HTTP and JSON to the
-/// control API.
-@NullMarked
-package dev.skein.api.route;
-
-import org.jspecify.annotations.NullMarked;

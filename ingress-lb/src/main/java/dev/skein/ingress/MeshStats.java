@@ -1,6 +1,6 @@
 package dev.skein.ingress;
 
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import java.util.List;
 
 /// Counters of every published port since this process opened it.
@@ -38,5 +38,5 @@ public record MeshStats(List<Port> ports) {
       long bytesToClients,
       long retries,
       long refused,
-      Latency latency) {}
+      LatencyHistogram latency) {}
 }

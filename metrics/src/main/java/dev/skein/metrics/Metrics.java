@@ -30,7 +30,7 @@ public interface Metrics {
   }
 
   /// Reports durations; the name ends in `_seconds`.
-  void histogram(String name, String help, Latency value, String... labels);
+  void histogram(String name, String help, LatencyHistogram value, String... labels);
 
   /// An enum constant as a label's value: `TASK_STATE_RUNNING` is `running`.
   static String label(Enum<?> constant) {

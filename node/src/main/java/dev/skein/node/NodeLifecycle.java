@@ -7,11 +7,11 @@ import dev.skein.node.address.AddressCheck;
 import dev.skein.node.address.AddressWatch;
 import dev.skein.node.api.ApiPort;
 import dev.skein.node.directory.DaemonFiles;
-import dev.skein.node.directory.DamagedNode;
+import dev.skein.node.directory.RecoveryAdvice;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.member.LocalWorkers;
 import dev.skein.node.member.Member;
-import dev.skein.node.member.Standalone;
+import dev.skein.node.member.StandaloneMode;
 import dev.skein.node.member.SurvivingNodes;
 import dev.skein.node.member.SwitchedChannel;
 import dev.skein.node.monitor.FileAuditLog;
@@ -54,7 +54,7 @@ final class NodeLifecycle implements AutoCloseable {
   private final SecureRandom random;
   private final Runnable die;
   private final NodeMonitor monitor;
-  private final Standalone standalone;
+  private final StandaloneMode standalone;
   private final NodeRequests requests;
   private final LifecycleThread thread = new LifecycleThread();
   private final ApiPort apiPort;
@@ -81,7 +81,7 @@ final class NodeLifecycle implements AutoCloseable {
     this.audit = audit;
     this.random = random;
     this.die = die;
-    standalone = new Standalone(files, workers, random);
+    standalone = new StandaloneMode(files, workers, random);
     // The delay lets the answer to a change of the port leave through the former port.
     apiPort =
         new ApiPort(options.hostname(), () -> thread.later(RETRY.dividedBy(5), this::followApi));
@@ -96,7 +96,7 @@ final class NodeLifecycle implements AutoCloseable {
     return requests;
   }
 
-  Standalone standalone() {
+  StandaloneMode standalone() {
     return standalone;
   }
 
@@ -154,7 +154,7 @@ final class NodeLifecycle implements AutoCloseable {
     } catch (NewerStateException e) {
       throw e;
     } catch (IOException e) {
-      throw DamagedNode.explained(e, files, record);
+      throw RecoveryAdvice.explained(e, files, record);
     }
   }
 

@@ -14,7 +14,7 @@ import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.OpenFiles;
 import dev.skein.node.process.SystemClock;
 import dev.skein.node.support.Doctor;
-import dev.skein.node.support.MemberParts;
+import dev.skein.node.support.MemberSnapshot;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
@@ -80,7 +80,7 @@ final class NodeMonitor implements Monitor {
     return requireNonNull(doctor.get());
   }
 
-  private @Nullable MemberParts parts() {
+  private @Nullable MemberSnapshot parts() {
     var member = node.member();
     return member == null ? null : member.parts();
   }

@@ -28,16 +28,16 @@ public final class RepositoryCheck {
   public static void spec(RepositorySpec spec) {
     var hasKeys = !spec.getKeysSecret().isEmpty();
     var trust = spec.getTrust();
-    switch (RepositoryPlace.parse(spec.getUrl())) {
-      case RepositoryPlace.Directory _ ->
+    switch (RepositoryLocation.parse(spec.getUrl())) {
+      case RepositoryLocation.Directory _ ->
           require(!hasKeys && trust.isEmpty(), "a directory needs no keys, host keys or CA");
-      case RepositoryPlace.Sftp _ -> {
+      case RepositoryLocation.Sftp _ -> {
         require(hasKeys, "an SFTP repository needs a secret with a private SSH key");
         require(
             trust.matches("(?s).*\\s(ssh|ecdsa)-\\S+\\s+AAAA.*") && !trust.contains("PRIVATE KEY"),
             "an SFTP repository needs the server's host keys, as ssh-keyscan prints them");
       }
-      case RepositoryPlace.S3 _ -> {
+      case RepositoryLocation.S3 _ -> {
         require(hasKeys, "an S3 repository needs a secret with " + String.join(" and ", NEEDED));
         require(
             trust.isEmpty()
@@ -53,10 +53,10 @@ public final class RepositoryCheck {
     require(
         !new String(TextFile.unmarked(password.toByteArray()), UTF_8).isBlank(),
         "the repository's password is empty");
-    switch (RepositoryPlace.parse(spec.getUrl())) {
-      case RepositoryPlace.Directory _ -> {}
-      case RepositoryPlace.Sftp _ -> sshKey(keys);
-      case RepositoryPlace.S3 _ -> s3Variables(keys);
+    switch (RepositoryLocation.parse(spec.getUrl())) {
+      case RepositoryLocation.Directory _ -> {}
+      case RepositoryLocation.Sftp _ -> sshKey(keys);
+      case RepositoryLocation.S3 _ -> s3Variables(keys);
     }
   }
 

@@ -185,7 +185,7 @@ final class Parser {
     int start = skipBlanks();
     countTerm();
     String name = take(WORD);
-    if (Call.BUILT_IN.contains(name) || functions.containsKey(name)) {
+    if (FunctionCall.BUILT_IN.contains(name) || functions.containsKey(name)) {
       List<Expression> arguments = new ArrayList<>();
       while (operandFollows()) {
         arguments.add(operand());
@@ -212,7 +212,7 @@ final class Parser {
     UnaryOperator<String> custom = functions.get(name);
     return (run, dot) -> {
       var values = arguments.stream().map(each -> each.evaluate(run.at(start), dot)).toList();
-      var call = new Call(run.at(start), values);
+      var call = new FunctionCall(run.at(start), values);
       try {
         return custom == null ? call.builtIn(name) : call.map(custom);
       } catch (IllegalArgumentException e) {
@@ -290,7 +290,7 @@ final class Parser {
       case "" -> throw error("unexpected '" + first + "'", start);
       default ->
           throw error(
-              Call.BUILT_IN.contains(word)
+              FunctionCall.BUILT_IN.contains(word)
                   ? word + " wants an argument"
                   : "unknown function \"" + word + "\"",
               start);

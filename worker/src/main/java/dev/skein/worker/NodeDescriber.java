@@ -1,7 +1,7 @@
 package dev.skein.worker;
 
 import com.sun.management.OperatingSystemMXBean;
-import dev.skein.host.cgroup.Feature;
+import dev.skein.host.cgroup.CgroupFeature;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.EngineDescription;
@@ -121,7 +121,8 @@ public final class NodeDescriber {
   private boolean hasCgroups() {
     return runtimes.stream()
         .flatMap(runtime -> runtime.describe().features().stream())
-        .noneMatch(feature -> feature.name().equals(Feature.PROCESS_TREE) && !feature.enforced());
+        .noneMatch(
+            feature -> feature.name().equals(CgroupFeature.PROCESS_TREE) && !feature.enforced());
   }
 
   private static Capability user() {

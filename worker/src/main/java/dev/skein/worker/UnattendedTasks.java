@@ -4,7 +4,7 @@ import dev.skein.host.process.ProcessId;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.engine.NodeEngine;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -27,7 +27,7 @@ public final class UnattendedTasks {
   public static boolean stop(Path directory, String daemonId, InstantSource clock)
       throws IOException {
     endProxies(directory);
-    var stops = new HashMap<String, CompletableFuture<Exit>>();
+    var stops = new HashMap<String, CompletableFuture<ExitStatus>>();
     try (var runtimes = Runtimes.open(directory, daemonId, List.of(), clock)) {
       for (var runtime : runtimes.all()) {
         var adopted = runtime.adopt().values();

@@ -3,7 +3,7 @@ package dev.skein.bench.assign;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.TaskRuntime;
@@ -62,8 +62,9 @@ final class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
-    var exit = Exit.of(0, false, clock.instant());
+  public CompletableFuture<ExitStatus> stop(
+      String taskId, @Nullable Signal signal, Duration grace) {
+    var exit = ExitStatus.of(0, false, clock.instant());
     var running = tasks.get(taskId);
     if (running == null) {
       return CompletableFuture.completedFuture(exit);

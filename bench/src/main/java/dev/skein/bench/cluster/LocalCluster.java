@@ -10,7 +10,7 @@ import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.host.file.FileTree;
-import dev.skein.host.process.Awaiting.Condition;
+import dev.skein.host.process.Polling.Condition;
 import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package dev.skein.bench.dashboard;
 
-import dev.skein.model.Measure;
 import dev.skein.model.RealTime;
 import dev.skein.model.Sha256;
+import dev.skein.model.UsageMetric;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -44,11 +44,12 @@ public final class FullHistory {
 
   private static byte[] record(int step, long start, long[] keys, Random random) {
     var parts = step / 10;
-    var measures = new ArrayList<>(Measure.ALL);
-    measures.addAll(List.of(Measure.CPUS, Measure.MEMORY, Measure.READ, Measure.RECEIVED));
+    var measures = new ArrayList<>(UsageMetric.ALL);
+    measures.addAll(
+        List.of(UsageMetric.CPUS, UsageMetric.MEMORY, UsageMetric.READ, UsageMetric.RECEIVED));
     var values = ByteBuffer.allocate(2 * measures.size());
     for (var measure : measures) {
-      var usual = measure == Measure.MEMORY ? 4e11f : 100;
+      var usual = measure == UsageMetric.MEMORY ? 4e11f : 100;
       values.putChar((char) (Float.floatToIntBits(usual * random.nextFloat(0.9f, 1.1f)) >> 15));
     }
     var rowBytes = Long.BYTES + (parts == 1 ? values.limit() : 2 * values.limit() + 2);

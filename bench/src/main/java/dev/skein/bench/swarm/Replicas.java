@@ -8,7 +8,7 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.model.Networks;
 import dev.skein.model.RealTime;
 import java.io.IOException;
@@ -144,8 +144,7 @@ final class Replicas implements AutoCloseable {
   }
 
   /// Asks ever more rarely, so that asking costs little and the error stays near 3 %.
-  static double await(EngineClient client, long begin, Awaiting.Condition check)
-      throws IOException {
+  static double await(EngineClient client, long begin, Polling.Condition check) throws IOException {
     while (!check.holds()) {
       var waited = System.nanoTime() - begin;
       if (waited > LIMIT.toNanos()) {

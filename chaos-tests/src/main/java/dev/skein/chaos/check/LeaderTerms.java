@@ -20,23 +20,23 @@ public final class LeaderTerms {
   /// The start of a manager's leadership.
   ///
   /// @param manager the manager's name
-  public record Reign(String manager, long term) {}
+  public record Leadership(String manager, long term) {}
 
   /// A manager's reigns, in log order.
-  public static List<Reign> of(String manager, List<String> log) {
+  public static List<Leadership> of(String manager, List<String> log) {
     return log.stream()
         .map(LEADS::matcher)
         .filter(Matcher::find)
-        .map(found -> new Reign(manager, Long.parseLong(found.group(1))))
+        .map(found -> new Leadership(manager, Long.parseLong(found.group(1))))
         .toList();
   }
 
   /// Checks the reigns of all managers.
   ///
   /// @param reigns in log order for each manager
-  public static Verdict check(List<Reign> reigns) {
-    Map<Long, Reign> byTerm = new HashMap<>();
-    Map<String, Reign> latest = new HashMap<>();
+  public static Verdict check(List<Leadership> reigns) {
+    Map<Long, Leadership> byTerm = new HashMap<>();
+    Map<String, Leadership> latest = new HashMap<>();
     var wrong = new ArrayList<String>();
     for (var reign : reigns) {
       var other = byTerm.putIfAbsent(reign.term(), reign);

@@ -3,7 +3,7 @@ package dev.skein.chaos.experiment;
 import dev.skein.chaos.check.ClusterSnapshot;
 import dev.skein.chaos.check.Convergence;
 import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Reign;
+import dev.skein.chaos.check.LeaderTerms.Leadership;
 import dev.skein.chaos.check.UniqueEndpoints;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.experiment.RunRecord.Lead;
@@ -40,7 +40,7 @@ final class RunMonitor implements AutoCloseable {
   private final Map<String, Long> logPositions = new HashMap<>();
   private final SlotWatch slots;
   private final UniqueEndpoints endpoints = new UniqueEndpoints();
-  private final List<Reign> reigns = new ArrayList<>();
+  private final List<Leadership> reigns = new ArrayList<>();
   private final List<Lead> leads = new ArrayList<>();
   private final List<Span> unconverged = new ArrayList<>();
   private final Thread thread;
@@ -182,7 +182,7 @@ final class RunMonitor implements AutoCloseable {
     return endpoints.verdict();
   }
 
-  synchronized List<Reign> reigns() {
+  synchronized List<Leadership> reigns() {
     return List.copyOf(reigns);
   }
 

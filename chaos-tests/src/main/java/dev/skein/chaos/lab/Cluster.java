@@ -8,7 +8,7 @@ import dev.skein.chaos.workload.Manager.Question;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -171,7 +171,7 @@ public interface Cluster {
   }
 
   /// Waits until `check` holds; `name` describes it in the error.
-  default void await(String name, Duration within, Awaiting.Condition check) throws IOException {
+  default void await(String name, Duration within, Polling.Condition check) throws IOException {
     await(
         new Condition(name, _ -> check.holds() ? Optional.empty() : Optional.of("not yet")),
         within);

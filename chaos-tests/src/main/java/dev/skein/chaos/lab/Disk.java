@@ -1,7 +1,7 @@
 package dev.skein.chaos.lab;
 
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -75,7 +75,7 @@ public final class Disk {
     try (var arena = Arena.ofConfined()) {
       Libc.call(
           "ioctl", descriptor, SHUTDOWN, arena.allocateFrom(ValueLayout.JAVA_INT, WITHOUT_FLUSH));
-    } catch (CallFailed e) {
+    } catch (SystemCallException e) {
       throw new IOException(
           "the file system of %s can't be shut down (%s); this needs root and ext4"
               .formatted(directory, e.reason()),

@@ -5,7 +5,7 @@ import dev.skein.chaos.check.IndexOrder;
 import dev.skein.chaos.check.KeptWrites;
 import dev.skein.chaos.check.KeptWrites.Final;
 import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Reign;
+import dev.skein.chaos.check.LeaderTerms.Leadership;
 import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.check.WatchOrder;
@@ -32,7 +32,8 @@ public record Audit(List<Manager> managers, WorkloadSettings settings, LongSuppl
   /// @param watchedUpTo index that every watcher must have reached; 0 for no requirement
   /// @param reigns from the daemons' logs
   /// @param within time limit for reading from all managers
-  public List<Verdict> of(History history, long watchedUpTo, List<Reign> reigns, Duration within) {
+  public List<Verdict> of(
+      History history, long watchedUpTo, List<Leadership> reigns, Duration within) {
     var operations = history.operations();
     var end = nanoTime.getAsLong() + within.toNanos();
     var finals = finals(end);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.check.ClusterSnapshot.ServiceView;
 import dev.skein.chaos.check.ClusterSnapshot.TaskView;
-import dev.skein.chaos.check.LeaderTerms.Reign;
+import dev.skein.chaos.check.LeaderTerms.Leadership;
 import dev.skein.chaos.history.StateCopy;
 import java.time.Duration;
 import java.util.List;
@@ -31,15 +31,15 @@ class ObservedChecksTest {
 
   @Test
   void aTermHasOneLeader() {
-    assertHeld(LeaderTerms.check(List.of(new Reign("m1", 1), new Reign("m2", 2))));
-    assertViolated(LeaderTerms.check(List.of(new Reign("m1", 2), new Reign("m2", 2))));
+    assertHeld(LeaderTerms.check(List.of(new Leadership("m1", 1), new Leadership("m2", 2))));
+    assertViolated(LeaderTerms.check(List.of(new Leadership("m1", 2), new Leadership("m2", 2))));
     assertUndecided(LeaderTerms.check(List.of()));
   }
 
   @Test
   void aManagerNeverGoesBackInItsTerms() {
-    assertViolated(LeaderTerms.check(List.of(new Reign("m1", 3), new Reign("m1", 2))));
-    assertViolated(LeaderTerms.check(List.of(new Reign("m1", 3), new Reign("m1", 3))));
+    assertViolated(LeaderTerms.check(List.of(new Leadership("m1", 3), new Leadership("m1", 2))));
+    assertViolated(LeaderTerms.check(List.of(new Leadership("m1", 3), new Leadership("m1", 3))));
   }
 
   @Test
@@ -49,7 +49,8 @@ class ObservedChecksTest {
             "2026-11-22T17:00:01Z INFO ManagerNode this manager leads (term 7)",
             "2026-11-22T17:00:02Z INFO ManagerNode this manager no longer leads (term 7)",
             "2026-11-22T17:00:09Z INFO ManagerNode this manager leads (term 9)");
-    assertThat(LeaderTerms.of("m1", log)).containsExactly(new Reign("m1", 7), new Reign("m1", 9));
+    assertThat(LeaderTerms.of("m1", log))
+        .containsExactly(new Leadership("m1", 7), new Leadership("m1", 9));
   }
 
   // ---- Copies

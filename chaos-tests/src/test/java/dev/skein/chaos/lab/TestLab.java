@@ -2,7 +2,7 @@ package dev.skein.chaos.lab;
 
 import com.google.gson.JsonObject;
 import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Reign;
+import dev.skein.chaos.check.LeaderTerms.Leadership;
 import dev.skein.cli.dev.Clocks;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
@@ -181,8 +181,8 @@ public final class TestLab extends Lab implements AutoCloseable {
   }
 
   /// The leaders and their terms so far, from the managers' logs.
-  public List<Reign> reigns() throws IOException {
-    var reigns = new ArrayList<Reign>();
+  public List<Leadership> reigns() throws IOException {
+    var reigns = new ArrayList<Leadership>();
     for (var manager : managers()) {
       var log = Files.readAllLines(manager.log(), StandardCharsets.ISO_8859_1);
       reigns.addAll(LeaderTerms.of(manager.name(), log));

@@ -4,7 +4,7 @@ import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Reign;
+import dev.skein.chaos.check.LeaderTerms.Leadership;
 import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.history.History;
@@ -52,8 +52,8 @@ final class WorkloadStoryTest {
         .toList();
   }
 
-  private static List<Reign> reigns() throws IOException {
-    var reigns = new ArrayList<Reign>();
+  private static List<Leadership> reigns() throws IOException {
+    var reigns = new ArrayList<Leadership>();
     for (var node : CLUSTER.nodes()) {
       reigns.addAll(LeaderTerms.of(node.name(), Files.readAllLines(node.log())));
     }

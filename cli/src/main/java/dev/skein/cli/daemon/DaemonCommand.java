@@ -14,7 +14,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.host.jvm.Carriers;
+import dev.skein.host.jvm.CarrierThreads;
 import dev.skein.host.jvm.IdleMemory;
 import dev.skein.host.process.Priority;
 import dev.skein.model.Quantity;
@@ -150,7 +150,7 @@ public final class DaemonCommand implements CommandProvider {
     Thread.setDefaultUncaughtExceptionHandler(
         new FailFast(() -> context.interrupts().await(0), die));
     Priority.raise();
-    try (var _ = Carriers.watch();
+    try (var _ = CarrierThreads.watch();
         var daemon = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
       var memory = new IdleMemory();
       while (!context.interrupts().await(IdleMemory.INTERVAL.toNanos())) {

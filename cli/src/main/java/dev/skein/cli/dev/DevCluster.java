@@ -11,9 +11,9 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Interrupts;
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.Programs;
-import dev.skein.model.Measure;
+import dev.skein.model.UsageMetric;
 import dev.skein.node.swarm.TaskLeftovers;
 import dev.skein.proto.v1.LabPulse;
 import java.io.Closeable;
@@ -252,7 +252,7 @@ public final class DevCluster {
       node.create(setup.prepare(node));
       Files.write(
           node.optionsFile(),
-          List.of("--label", Measure.SHARED_MACHINE_LABEL + "=true"),
+          List.of("--label", UsageMetric.SHARED_MACHINE_LABEL + "=true"),
           StandardOpenOption.CREATE,
           StandardOpenOption.APPEND);
       start(node);
@@ -428,7 +428,7 @@ public final class DevCluster {
   /// Waits until `check` holds.
   ///
   /// @throws FailureException with `otherwise` after `seconds`, or on an interrupt
-  public void await(int seconds, String otherwise, Awaiting.Condition check) throws IOException {
+  public void await(int seconds, String otherwise, Polling.Condition check) throws IOException {
     var deadline = nanoTime.getAsLong() + TimeUnit.SECONDS.toNanos(seconds);
     while (!check.holds()) {
       if (nanoTime.getAsLong() > deadline) {

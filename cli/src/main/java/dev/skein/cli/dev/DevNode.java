@@ -4,7 +4,7 @@ import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
 import dev.skein.host.process.Programs;
@@ -252,7 +252,7 @@ public record DevNode(String name, String address, Path directory) {
 
   /// Waits until a process has ended and released its files, and tells whether it has.
   public static boolean awaitEnd(ProcessHandle process, Duration within) throws IOException {
-    return Awaiting.until(within, () -> hasEnded(process));
+    return Polling.until(within, () -> hasEnded(process));
   }
 
   /// Whether a process has ended and released its files, even if not reaped yet. If only its first

@@ -3,8 +3,8 @@ package dev.skein.cli.dev;
 import com.google.gson.JsonParser;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.host.net.Firewall;
+import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Namespace;
-import dev.skein.host.net.Router;
 import dev.skein.model.Cidr;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -50,7 +50,7 @@ record Uplink(Path root) {
 
   /// The host's end of the link.
   private String link() {
-    return Router.LOCAL_CLUSTER + isolation().tag();
+    return IpForwarding.LOCAL_CLUSTER + isolation().tag();
   }
 
   private String table() {
@@ -124,7 +124,7 @@ record Uplink(Path root) {
     } catch (IOException missing) {
       HOST.nft(noTable() + table() + " " + rules());
     }
-    Router.repair(HOST);
+    IpForwarding.repair(HOST);
     Firewall.open(HOST, link());
   }
 
@@ -207,7 +207,7 @@ record Uplink(Path root) {
     delete(link());
     HOST.nft(noTable());
     Firewall.close(HOST, link());
-    Router.release(HOST);
+    IpForwarding.release(HOST);
     Files.delete(record());
   }
 

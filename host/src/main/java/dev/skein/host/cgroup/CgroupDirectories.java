@@ -1,6 +1,6 @@
 package dev.skein.host.cgroup;
 
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcFs;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -96,7 +96,7 @@ final class CgroupDirectories {
   /// Removes the cgroup and all below it.
   static void remove(Path cgroup) throws IOException {
     for (var directory : leavesFirst(cgroup)) {
-      if (!Awaiting.until(REMOVE_LIMIT, () -> tryRemove(directory))) {
+      if (!Polling.until(REMOVE_LIMIT, () -> tryRemove(directory))) {
         throw new IOException(
             "cannot remove the cgroup "
                 + directory

@@ -1,6 +1,6 @@
 package dev.skein.host.cgroup;
 
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
@@ -50,12 +50,12 @@ final class CgroupV1 implements Containment {
   }
 
   @Override
-  public List<Feature> features() {
+  public List<CgroupFeature> features() {
     return List.of(
-        limit(Feature.CPU_LIMIT, CPU),
-        limit(Feature.MEMORY_LIMIT, MEMORY),
-        limit(Feature.PIDS_LIMIT, PIDS),
-        new Feature(Feature.PROCESS_TREE, true, "cgroup v1 freezer"));
+        limit(CgroupFeature.CPU_LIMIT, CPU),
+        limit(CgroupFeature.MEMORY_LIMIT, MEMORY),
+        limit(CgroupFeature.PIDS_LIMIT, PIDS),
+        new CgroupFeature(CgroupFeature.PROCESS_TREE, true, "cgroup v1 freezer"));
   }
 
   @Override
@@ -64,10 +64,11 @@ final class CgroupV1 implements Containment {
     return mount != null && Files.exists(mount.resolve(SWAP_LIMIT));
   }
 
-  private Feature limit(String feature, String controller) {
+  private CgroupFeature limit(String feature, String controller) {
     return controllers.containsKey(controller)
-        ? new Feature(feature, true, "cgroup v1 " + controller)
-        : new Feature(feature, false, "the cgroup v1 controller " + controller + " is not mounted");
+        ? new CgroupFeature(feature, true, "cgroup v1 " + controller)
+        : new CgroupFeature(
+            feature, false, "the cgroup v1 controller " + controller + " is not mounted");
   }
 
   @Override
@@ -138,7 +139,7 @@ final class CgroupV1 implements Containment {
     // can't freeze now is killed anyway.
     CgroupDirectories.write(state, "FROZEN");
     try {
-      Awaiting.until(FREEZE_LIMIT, () -> Files.readString(state).strip().equals("FROZEN"));
+      Polling.until(FREEZE_LIMIT, () -> Files.readString(state).strip().equals("FROZEN"));
       for (var pid : processes(taskId, main)) {
         Signals.send(pid, Signal.KILL);
       }
@@ -185,12 +186,12 @@ final class CgroupV1 implements Containment {
   }
 
   @Override
-  public Traces traces() throws IOException {
+  public TaskScan traces() throws IOException {
     var ids = new HashSet<String>();
     for (var controller : controllers.keySet()) {
       ids.addAll(CgroupDirectories.children(parent(controller)));
     }
-    return new Traces(ids, Set.of());
+    return new TaskScan(ids, Set.of());
   }
 
   @Override

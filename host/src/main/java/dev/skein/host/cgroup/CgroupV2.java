@@ -58,12 +58,12 @@ final class CgroupV2 implements Containment {
   }
 
   @Override
-  public List<Feature> features() {
+  public List<CgroupFeature> features() {
     return List.of(
-        limit(Feature.CPU_LIMIT, "cpu"),
-        limit(Feature.MEMORY_LIMIT, "memory"),
-        limit(Feature.PIDS_LIMIT, "pids"),
-        new Feature(Feature.PROCESS_TREE, true, "cgroup v2 cgroup.kill"));
+        limit(CgroupFeature.CPU_LIMIT, "cpu"),
+        limit(CgroupFeature.MEMORY_LIMIT, "memory"),
+        limit(CgroupFeature.PIDS_LIMIT, "pids"),
+        new CgroupFeature(CgroupFeature.PROCESS_TREE, true, "cgroup v2 cgroup.kill"));
   }
 
   @Override
@@ -72,10 +72,10 @@ final class CgroupV2 implements Containment {
     return Files.exists(parent.resolve(SWAP_LIMIT));
   }
 
-  private Feature limit(String feature, String controller) {
+  private CgroupFeature limit(String feature, String controller) {
     return controllers.contains(controller)
-        ? new Feature(feature, true, "cgroup v2 " + controller)
-        : new Feature(
+        ? new CgroupFeature(feature, true, "cgroup v2 " + controller)
+        : new CgroupFeature(
             feature,
             false,
             "the cgroup v2 controller "
@@ -158,8 +158,8 @@ final class CgroupV2 implements Containment {
   }
 
   @Override
-  public Traces traces() throws IOException {
-    return new Traces(CgroupDirectories.children(parent), Set.of());
+  public TaskScan traces() throws IOException {
+    return new TaskScan(CgroupDirectories.children(parent), Set.of());
   }
 
   @Override

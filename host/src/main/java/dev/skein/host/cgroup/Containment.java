@@ -1,6 +1,6 @@
 package dev.skein.host.cgroup;
 
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcessId;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -24,7 +24,7 @@ public sealed interface Containment permits CgroupV1, CgroupV2, SessionTree {
   }
 
   /// The features that are enforced for tasks, and how.
-  List<Feature> features();
+  List<CgroupFeature> features();
 
   /// Whether the kernel counts swap by cgroup, so that a memory limit can cover it.
   default boolean limitsSwap() {
@@ -62,7 +62,7 @@ public sealed interface Containment permits CgroupV1, CgroupV2, SessionTree {
   void remove(String taskId) throws IOException;
 
   /// Finds the traces of all tasks of this daemon in one scan of the machine.
-  Traces traces() throws IOException;
+  TaskScan traces() throws IOException;
 
   /// Removes the tasks' shared cgroups if they are empty.
   void tidy() throws IOException;
@@ -70,6 +70,6 @@ public sealed interface Containment permits CgroupV1, CgroupV2, SessionTree {
   /// Kills until the task has no process left; false when one survives for `limit`.
   default boolean killAll(String taskId, @Nullable ProcessId main, Duration limit)
       throws IOException {
-    return Awaiting.until(limit, () -> !kill(taskId, main));
+    return Polling.until(limit, () -> !kill(taskId, main));
   }
 }

@@ -1,6 +1,6 @@
 package dev.skein.host.cgroup;
 
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -69,7 +69,7 @@ public record Freezer(Path control, String frozen, String thawed, Path state, St
 
     /// Waits until all processes are frozen; false if that does not happen soon.
     public boolean settle() throws IOException {
-      return Awaiting.until(SETTLE_LIMIT, () -> ended.getCount() == 0 || holds()) && holds();
+      return Polling.until(SETTLE_LIMIT, () -> ended.getCount() == 0 || holds()) && holds();
     }
 
     /// Whether all processes are frozen, and this has not been closed.

@@ -55,7 +55,7 @@ public record ProcessTree(String mark, @Nullable ProcessId main) {
   /// [#kill] in a container: orphans go to its first process, which seldom reaps them. Gives up
   /// after about two seconds.
   public void unwind() throws IOException {
-    new Unwinding(this).run();
+    new TreeInterrupt(this).run();
   }
 
   /// The live processes of the tree.

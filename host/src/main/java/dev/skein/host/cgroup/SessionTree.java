@@ -33,13 +33,13 @@ final class SessionTree implements Containment {
   }
 
   @Override
-  public List<Feature> features() {
+  public List<CgroupFeature> features() {
     return List.of(
-        new Feature(Feature.CPU_LIMIT, false, reason),
-        new Feature(Feature.MEMORY_LIMIT, false, reason),
-        new Feature(Feature.PIDS_LIMIT, false, reason),
-        new Feature(
-            Feature.PROCESS_TREE,
+        new CgroupFeature(CgroupFeature.CPU_LIMIT, false, reason),
+        new CgroupFeature(CgroupFeature.MEMORY_LIMIT, false, reason),
+        new CgroupFeature(CgroupFeature.PIDS_LIMIT, false, reason),
+        new CgroupFeature(
+            CgroupFeature.PROCESS_TREE,
             false,
             "by session, parents and environment: a process that leaves its session and clears its"
                 + " environment escapes ("
@@ -147,7 +147,7 @@ final class SessionTree implements Containment {
   }
 
   @Override
-  public Traces traces() throws IOException {
+  public TaskScan traces() throws IOException {
     var ids = new HashSet<String>();
     var sessions = new HashSet<Long>();
     for (var process : ProcFs.processes()) {
@@ -156,7 +156,7 @@ final class SessionTree implements Containment {
         markedTask(process).ifPresent(ids::add);
       }
     }
-    return new Traces(ids, sessions);
+    return new TaskScan(ids, sessions);
   }
 
   /// The usage of these processes from `/proc`. Shared pages count for each process, and the time

@@ -34,7 +34,7 @@ public final class CheckedFile {
     var buffer = ByteBuffer.allocate(HEADER + content.length);
     buffer.putInt(MAGIC).putInt(content.length).putLong(checksum(content)).put(content);
     var fresh = file.resolveSibling(file.getFileName() + ".new");
-    SetAside.unlessFile(file);
+    Quarantine.unlessFile(file);
     // An interrupted write may have left this file.
     FileTree.delete(fresh);
     DurableFile.write(file, fresh, buffer.array(), durable);
@@ -87,7 +87,7 @@ public final class CheckedFile {
           all.add(parser.parse(read(file)));
         }
       } catch (IOException e) {
-        SetAside.move(file, String.valueOf(e.getMessage()));
+        Quarantine.move(file, String.valueOf(e.getMessage()));
       }
     }
     return all;

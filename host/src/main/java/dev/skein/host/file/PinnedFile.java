@@ -2,8 +2,8 @@ package dev.skein.host.file;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.ValueLayout;
@@ -229,7 +229,7 @@ public final class PinnedFile implements AutoCloseable {
   private static int call(String function, Object... arguments) throws IOException {
     try {
       return Libc.call(function, arguments);
-    } catch (CallFailed e) {
+    } catch (SystemCallException e) {
       if (e.errno() == ENOENT || e.errno() == ENOTDIR) {
         throw new NoSuchFileException("no such file or directory");
       }

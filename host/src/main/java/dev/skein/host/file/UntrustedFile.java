@@ -1,7 +1,7 @@
 package dev.skein.host.file;
 
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ public final class UntrustedFile {
     int fd;
     try {
       fd = Libc.call("open", file, PIN);
-    } catch (CallFailed e) {
+    } catch (SystemCallException e) {
       if (Files.exists(file)) {
         throw e;
       }

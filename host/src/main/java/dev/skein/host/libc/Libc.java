@@ -38,11 +38,11 @@ public final class Libc {
 
   /// Calls a function and returns its result.
   ///
-  /// @throws CallFailed if the result is negative
-  public static int call(String name, Object... arguments) throws CallFailed {
+  /// @throws SystemCallException if the result is negative
+  public static int call(String name, Object... arguments) throws SystemCallException {
     var result = attempt(name, arguments);
     if (result < 0) {
-      throw new CallFailed("%s(%s)".formatted(name, arguments[0]), -result);
+      throw new SystemCallException("%s(%s)".formatted(name, arguments[0]), -result);
     }
     return result;
   }

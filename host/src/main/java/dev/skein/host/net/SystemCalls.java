@@ -5,7 +5,7 @@ import static dev.skein.host.libc.Libc.call;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 
-import dev.skein.host.libc.CallFailed;
+import dev.skein.host.libc.SystemCallException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Path;
@@ -113,7 +113,7 @@ final class SystemCalls {
     return switch (errno) {
       case 19 -> new IOException(what + ": no such link");
       case 54 -> new IOException(what + ": the bridge has no free port");
-      default -> new CallFailed(what, errno);
+      default -> new SystemCallException(what, errno);
     };
   }
 }

@@ -1,7 +1,7 @@
 package dev.skein.host.process;
 
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import java.io.IOException;
 
 /// A descriptor that stands for one process, even after its number is reused. It becomes readable
@@ -28,7 +28,7 @@ final class Pidfd {
       return -1;
     }
     if (pidfd < 0) {
-      throw new CallFailed("pidfd_open(" + id.pid() + ")", -pidfd);
+      throw new SystemCallException("pidfd_open(" + id.pid() + ")", -pidfd);
     }
     // The descriptor pins the process, so its number can't be reused after this check.
     if (!ProcFs.alive(id)) {
@@ -39,7 +39,7 @@ final class Pidfd {
   }
 
   /// False if the kernel is too old, or a sandbox forbids the call.
-  static boolean isAvailable() throws CallFailed {
+  static boolean isAvailable() throws SystemCallException {
     var pidfd = Libc.attempt("syscall", SYS_PIDFD_OPEN, ProcessHandle.current().pid(), 0);
     return pidfd >= 0 && Libc.call("close", pidfd) == 0;
   }

@@ -2,8 +2,8 @@ package dev.skein.host.process;
 
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
@@ -107,7 +107,7 @@ public final class PidfdWatcher implements ProcessWatcher {
       while (!closed) {
         var count = Libc.attempt("epoll_wait", epoll, events, MAX_EVENTS, -1);
         if (count < 0 && count != -EINTR) {
-          throw new CallFailed("epoll_wait", -count);
+          throw new SystemCallException("epoll_wait", -count);
         }
         for (var i = 0; i < count; i++) {
           var pidfd = events.get(JAVA_INT, i * EVENT_BYTES + DATA_OFFSET);

@@ -5,8 +5,8 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 
 import com.google.protobuf.ByteString;
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -120,7 +120,7 @@ public final class Pipe implements Closeable {
   private int transfer(String function, MemorySegment bytes) throws IOException {
     try {
       return call(function, bytes.address(), bytes.byteSize());
-    } catch (CallFailed e) {
+    } catch (SystemCallException e) {
       return switch (e.errno()) {
         case EAGAIN, EINTR -> -1;
         // A terminal that no process has open any more.
@@ -134,7 +134,7 @@ public final class Pipe implements Closeable {
     try {
       POLLS.submit(() -> poll(event)).get();
     } catch (ExecutionException e) {
-      if (!(e.getCause() instanceof CallFailed failed && failed.errno() == EINTR)) {
+      if (!(e.getCause() instanceof SystemCallException failed && failed.errno() == EINTR)) {
         throw new IOException("cannot wait for a pipe", e);
       }
     }

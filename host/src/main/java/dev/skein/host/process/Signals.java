@@ -1,7 +1,7 @@
 package dev.skein.host.process;
 
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import java.io.IOException;
 
 /// Sends signals to processes.
@@ -31,9 +31,9 @@ public final class Signals {
     return arrived(Libc.attempt("kill", pid, signal.number()), pid, signal);
   }
 
-  private static boolean arrived(int result, long pid, Signal signal) throws CallFailed {
+  private static boolean arrived(int result, long pid, Signal signal) throws SystemCallException {
     if (result < 0 && result != -Pidfd.ESRCH) {
-      throw new CallFailed("cannot send " + signal.name() + " to process " + pid, -result);
+      throw new SystemCallException("cannot send " + signal.name() + " to process " + pid, -result);
     }
     return result == 0;
   }

@@ -2,7 +2,7 @@ package dev.skein.host.cgroup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,7 +67,7 @@ class CgroupV2Test {
     assertThat(containment.killAll("task", null, LIMIT)).isTrue();
     process.waitFor();
     assertThat(
-            Awaiting.until(
+            Polling.until(
                 LIMIT,
                 () -> {
                   Containments.sweep();
@@ -85,7 +85,7 @@ class CgroupV2Test {
       try (var freeze = freezer.begin(Duration.ofHours(1))) {
         assertThat(freeze.settle()).isTrue();
         freeze.guard.getOutputStream().close();
-        assertThat(Awaiting.until(LIMIT, () -> !freeze.holds())).isTrue();
+        assertThat(Polling.until(LIMIT, () -> !freeze.holds())).isTrue();
       }
     } finally {
       containment.killAll("task", null, LIMIT);
@@ -109,7 +109,7 @@ class CgroupV2Test {
     var containment = Containments.v2(mounts(), daemonId).orElseThrow();
     try {
       for (var feature : containment.features()) {
-        if (feature.name().equals(Feature.PIDS_LIMIT) && feature.enforced()) {
+        if (feature.name().equals(CgroupFeature.PIDS_LIMIT) && feature.enforced()) {
           var cgroup = containment.create("task", new Limits(0, 0, 7)).getFirst();
           assertThat(Files.readString(cgroup.resolve("pids.max"))).isEqualTo("7\n");
         } else if (!feature.enforced()) {
@@ -117,9 +117,9 @@ class CgroupV2Test {
         }
       }
       assertThat(containment.features())
-          .filteredOn(feature -> feature.name().equals(Feature.PROCESS_TREE))
+          .filteredOn(feature -> feature.name().equals(CgroupFeature.PROCESS_TREE))
           .singleElement()
-          .extracting(Feature::enforced)
+          .extracting(CgroupFeature::enforced)
           .isEqualTo(true);
     } finally {
       containment.remove("task");

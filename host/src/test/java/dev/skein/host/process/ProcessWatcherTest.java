@@ -116,7 +116,7 @@ class ProcessWatcherTest {
 
   @Test
   void waitingIsBounded() throws Exception {
-    assertThat(Awaiting.until(Duration.ofMillis(20), () -> false)).isFalse();
+    assertThat(Polling.until(Duration.ofMillis(20), () -> false)).isFalse();
   }
 
   @Test

@@ -2,7 +2,7 @@ package dev.skein.ingress.http;
 
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.RateLimit;
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Route;
@@ -43,7 +43,7 @@ final class BackendService {
   final LongAdder bytesToClients = new LongAdder();
   final LongAdder retries = new LongAdder();
   final LongAdder refused = new LongAdder();
-  final Latency latency = new Latency();
+  final LatencyHistogram latency = new LatencyHistogram();
   volatile Settings settings;
 
   /// The table has lost it. Requests that are under way still get their answers.

@@ -2,7 +2,7 @@ package dev.skein.ingress.http;
 
 import dev.skein.ingress.route.ClientState;
 import dev.skein.ingress.route.ErrorPages;
-import dev.skein.ingress.socket.Origin;
+import dev.skein.ingress.socket.ConnectionAddresses;
 import dev.skein.ingress.socket.StreamSocket;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -41,7 +41,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
 
   final HttpLoop loop;
   final PipelineSocket socket;
-  final Origin origin;
+  final ConnectionAddresses origin;
   final ClientState client;
   final Quota.Share share;
   private final HttpListener door;
@@ -60,7 +60,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
       HttpLoop loop,
       HttpListener door,
       StreamSocket accepted,
-      Origin origin,
+      ConnectionAddresses origin,
       @Nullable BackendService port,
       Quota.Share share) {
     this.loop = loop;

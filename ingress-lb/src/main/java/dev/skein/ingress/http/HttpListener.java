@@ -1,6 +1,6 @@
 package dev.skein.ingress.http;
 
-import dev.skein.ingress.socket.Origin;
+import dev.skein.ingress.socket.ConnectionAddresses;
 import dev.skein.ingress.socket.StreamServer;
 import dev.skein.ingress.socket.StreamSocket;
 import java.io.IOException;
@@ -95,10 +95,12 @@ final class HttpListener {
 
   private void accepted(StreamSocket socket) throws IOException {
     var port = loop.table.port(address.getPort());
-    Origin origin;
+    ConnectionAddresses origin;
     try {
       // Only the PROXY protocol of a port needs the node's exact address.
-      origin = new Origin(socket.remoteAddress(), port == null ? address : socket.localAddress());
+      origin =
+          new ConnectionAddresses(
+              socket.remoteAddress(), port == null ? address : socket.localAddress());
     } catch (IOException clientHasLeft) {
       socket.dispose();
       return;

@@ -62,11 +62,11 @@ public final class KernelMesh implements IngressMesh {
   private final Namespace host;
   private final LongSupplier nanoTime;
   private final Conntrack conntrack;
-  private final Traffic traffic = new Traffic();
+  private final KernelCounters traffic = new KernelCounters();
   private final NftTable nft;
   private final TunnelProbes probes = new TunnelProbes();
   private final KernelJobs jobs;
-  private final Sweeper sweeper;
+  private final ConntrackSweeper sweeper;
 
   private volatile Consumer<String> drained = task -> {};
   private volatile boolean wanted;
@@ -97,7 +97,7 @@ public final class KernelMesh implements IngressMesh {
     conntrack = new Conntrack(host);
     nft = new NftTable(host, traffic);
     jobs = new KernelJobs(nanoTime);
-    sweeper = new Sweeper(conntrack, traffic, config, task -> drained.accept(task));
+    sweeper = new ConntrackSweeper(conntrack, traffic, config, task -> drained.accept(task));
     proxy.onDrained(this::proxyDrained);
   }
 
@@ -114,7 +114,7 @@ public final class KernelMesh implements IngressMesh {
   /// @param port the UDP port of VXLAN
   /// @param mtu of the path between the nodes, in bytes; 0 for that of this node's interface
   public synchronized void members(Map<InetAddress, InetAddress> members, int port, int mtu) {
-    var next = new Tunnel(host, Peer.of(config.address(), members), port, mtu);
+    var next = new Tunnel(host, TunnelPeer.of(config.address(), members), port, mtu);
     if (!closed && !next.equals(tunnel)) {
       tunnel = next;
       follow(proxy.status());
@@ -243,7 +243,7 @@ public final class KernelMesh implements IngressMesh {
       }
     }
     for (var node : nodes) {
-      if (probes.reach(node) != Reach.REACHED) {
+      if (probes.reach(node) != Reachability.REACHED) {
         conntrack.deleteUnanswered(node);
       }
     }

@@ -22,7 +22,7 @@ final class NftTable implements AutoCloseable {
 
   private final Namespace host;
 
-  private final Traffic traffic;
+  private final KernelCounters traffic;
 
   /// Held while the tunnel changes. Taken after this object's lock, or alone.
   private final Object tunnelLock = new Object();
@@ -37,7 +37,7 @@ final class NftTable implements AutoCloseable {
   private Map<PortKey, PortChain> written = Map.of();
   private @Nullable Nftables netlink;
 
-  NftTable(Namespace host, Traffic traffic) {
+  NftTable(Namespace host, KernelCounters traffic) {
     this.host = host;
 
     this.traffic = traffic;

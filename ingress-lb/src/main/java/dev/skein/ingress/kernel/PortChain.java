@@ -32,12 +32,13 @@ record PortChain(
   ///
   /// @param others whether the tunnel reaches another node
   static Optional<PortChain> of(
-      PublishedPort port, InetAddress self, Function<InetAddress, Reach> others) {
+      PublishedPort port, InetAddress self, Function<InetAddress, Reachability> others) {
     var ready =
         choices(
             port,
             self,
-            each -> each.isOn(self) ? Reach.REACHED : others.apply(each.address().getAddress()));
+            each ->
+                each.isOn(self) ? Reachability.REACHED : others.apply(each.address().getAddress()));
     // A neighbour can address our loopback, and the kernel would notice only after the translation.
     var addresses =
         port.addresses().stream()
@@ -59,18 +60,18 @@ record PortChain(
 
   /// The replicas among which the kernel chooses; none when the port needs the proxy.
   private static List<Endpoint> choices(
-      PublishedPort port, InetAddress self, Function<Endpoint, Reach> reach) {
+      PublishedPort port, InetAddress self, Function<Endpoint, Reachability> reach) {
     var ready = port.endpointsFor(self).stream().filter(Endpoint::ready).toList();
     var reached =
         ready.stream()
-            .filter(each -> hasNamespace(each) && reach.apply(each) == Reach.REACHED)
+            .filter(each -> hasNamespace(each) && reach.apply(each) == Reachability.REACHED)
             .toList();
     if (port.protocol() == Protocol.PROTOCOL_SCTP) {
       // SCTP has no proxy to fall back on: use unreachable nodes if none answers.
       return reached.isEmpty() ? ready.stream().filter(PortChain::hasNamespace).toList() : reached;
     }
     var proxyOptions = port.options().toBuilder().clearPolicy().clearAffinity().build();
-    long living = ready.stream().filter(each -> reach.apply(each) != Reach.LOST).count();
+    long living = ready.stream().filter(each -> reach.apply(each) != Reachability.LOST).count();
     return reached.size() == living && proxyOptions.equals(PortOptions.getDefaultInstance())
         ? reached
         : List.of();

@@ -11,7 +11,7 @@ final class Ruleset {
   static final String TABLE = "ip " + NAME;
 
   /// The conntrack mark of connections that entered the mesh on this node.
-  static final int ENTERED = Peer.FIRST_MARK + Peer.INDEXES;
+  static final int ENTERED = TunnelPeer.FIRST_MARK + TunnelPeer.INDEXES;
 
   /// Their mark after a FIN or a reset.
   static final int CLOSING = ENTERED + 1;
@@ -91,7 +91,7 @@ final class Ruleset {
     var sets = new StringBuilder();
     var rules = new StringBuilder();
     for (var protocol : List.of("tcp", "udp", "sctp")) {
-      for (var counter : Traffic.Counter.values()) {
+      for (var counter : KernelCounters.Counter.values()) {
         var name = protocol + "_" + counter;
         sets.append("set %s { type inet_service; size 65536; flags dynamic; }\n".formatted(name));
         rules.append(
@@ -100,7 +100,7 @@ final class Ruleset {
                     protocol,
                     counter.match,
                     name,
-                    counter == Traffic.Counter.CONNECTIONS ? "" : "accept"));
+                    counter == KernelCounters.Counter.CONNECTIONS ? "" : "accept"));
       }
     }
     return FRAME
@@ -112,15 +112,16 @@ final class Ruleset {
         .replace("$PORT", Integer.toString(tunnel.port()))
         .replace("$CLOSING", Integer.toString(CLOSING))
         .replace("$ENTERED", Integer.toString(ENTERED))
-        .replace("$PEER_MARKS", "& 0x%x == 0x%x".formatted(-Peer.INDEXES, Peer.FIRST_MARK))
-        .replace("$NODES", elements(tunnel, Peer::host))
+        .replace(
+            "$PEER_MARKS", "& 0x%x == 0x%x".formatted(-TunnelPeer.INDEXES, TunnelPeer.FIRST_MARK))
+        .replace("$NODES", elements(tunnel, TunnelPeer::host))
         .replace("$MEMBERS", elements(tunnel, peer -> peer.dataAddress().getHostAddress()))
         .replace("$MARK_BY_NODE", elements(tunnel, peer -> peer.host() + " : " + peer.mark()))
         .replace("$MARK_BY_MAC", elements(tunnel, peer -> peer.mac() + " : " + peer.mark()))
         .replace("$ZONE_BY_MAC", elements(tunnel, peer -> peer.mac() + " : " + peer.zone()));
   }
 
-  private static String elements(Tunnel tunnel, Function<Peer, String> element) {
+  private static String elements(Tunnel tunnel, Function<TunnelPeer, String> element) {
     return tunnel.peers().stream().map(element).distinct().collect(Collectors.joining(", "));
   }
 

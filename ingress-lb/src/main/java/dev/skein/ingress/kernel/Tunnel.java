@@ -1,8 +1,8 @@
 package dev.skein.ingress.kernel;
 
 import dev.skein.host.net.Firewall;
+import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Namespace;
-import dev.skein.host.net.Router;
 import java.io.IOException;
 import java.net.NetworkInterface;
 import java.util.ArrayList;
@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 /// @param peers this node first
 /// @param port the UDP port of VXLAN
 /// @param pathMtu of the path between the nodes, in bytes; 0 for that of this node's interface
-record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
+record Tunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu) {
   static final String LINK = "skmesh";
   static final int VNI = 4096;
 
@@ -39,11 +39,11 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
 
   private static final Pattern RULE = Pattern.compile("fwmark 0x(53000\\p{XDigit}{3}) ");
 
-  Peer self() {
+  TunnelPeer self() {
     return peers.getFirst();
   }
 
-  List<Peer> others() {
+  List<TunnelPeer> others() {
     return peers.subList(1, peers.size());
   }
 
@@ -86,13 +86,13 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
         "net.ipv4.conf." + LINK + ".rp_filter",
         host.setting("net.ipv4.conf.all.rp_filter").equals("0") ? "0" : "2");
     // A node without tasks forwards too.
-    Router.repair(host);
+    IpForwarding.repair(host);
     Firewall.open(host, LINK);
   }
 
   /// Routes each peer's mark to it. If the kernel refuses one address, for example a broadcast
   /// address, only that peer stays unreached, and its probes report it.
-  private void route(List<Peer> some) {
+  private void route(List<TunnelPeer> some) {
     var commands = new ArrayList<String>();
     for (var peer : some) {
       commands.add(
@@ -122,7 +122,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
       commands.add("link delete " + LINK);
     }
     host.ip(commands);
-    Router.release(host);
+    IpForwarding.release(host);
   }
 
   /// The largest TCP segment that crosses the tunnel without fragments, in bytes.

@@ -29,7 +29,8 @@ final class TunnelProbes {
   /// Allows for one lost packet. A dead node is known before a client's SYN of second 3.
   private static final Duration TIMEOUT = Duration.ofMillis(1_500);
 
-  /// How many probes in a row a node misses before it is no longer [Reach#LOST]: about a minute's.
+  /// How many probes in a row a node misses before it is no longer [Reachability#LOST]: about a
+  /// minute's.
   private static final int MISSES_MAX = 30;
 
   private static final int ADDRESSES_MAX = 16;
@@ -40,17 +41,17 @@ final class TunnelProbes {
   private final Map<InetAddress, Integer> misses = new ConcurrentHashMap<>();
   private long sentNanos;
 
-  Reach reach(InetAddress node) {
+  Reachability reach(InetAddress node) {
     int missed = misses.getOrDefault(node, MISSES_MAX);
     if (missed == 0) {
-      return Reach.REACHED;
+      return Reachability.REACHED;
     }
-    return missed < MISSES_MAX ? Reach.LOST : Reach.UNREACHED;
+    return missed < MISSES_MAX ? Reachability.LOST : Reachability.UNREACHED;
   }
 
   Set<InetAddress> lost() {
     return misses.keySet().stream()
-        .filter(node -> reach(node) == Reach.LOST)
+        .filter(node -> reach(node) == Reachability.LOST)
         .collect(Collectors.toSet());
   }
 
@@ -61,7 +62,7 @@ final class TunnelProbes {
       return;
     }
     sentNanos = nowNanos;
-    var nodes = tunnel.others().stream().map(Peer::address).collect(Collectors.toSet());
+    var nodes = tunnel.others().stream().map(TunnelPeer::address).collect(Collectors.toSet());
     misses.keySet().retainAll(nodes);
     for (var node : nodes) {
       if (!open.containsKey(node)) {

@@ -2,7 +2,7 @@ package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.proto.v1.HttpCounters;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
@@ -16,7 +16,7 @@ final class PortCounters {
   final LongAdder bytesToClients = new LongAdder();
   final LongAdder retries = new LongAdder();
   final LongAdder refused = new LongAdder();
-  final Latency latency = new Latency();
+  final LatencyHistogram latency = new LatencyHistogram();
 
   /// @param http what the HTTP proxy has counted at the port
   MeshStats.Port snapshot(String serviceId, PortKey key, HttpCounters http) {
@@ -32,6 +32,7 @@ final class PortCounters {
         refused.sum() + http.getRefused(),
         http.getLatencyNanos() == 0
             ? latency
-            : Latency.of(http.getLatencyBucketsList(), http.getLatencyNanos()).plus(latency));
+            : LatencyHistogram.of(http.getLatencyBucketsList(), http.getLatencyNanos())
+                .plus(latency));
   }
 }

@@ -6,9 +6,9 @@ import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.process.ProxySupervisor;
+import dev.skein.ingress.socket.ConnectionAddresses;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
-import dev.skein.ingress.socket.Origin;
 import dev.skein.ingress.socket.StreamServer;
 import dev.skein.ingress.socket.StreamSocket;
 import dev.skein.proto.v1.PortOptions;
@@ -43,7 +43,7 @@ final class TcpListener extends PortListener {
   private final List<MeshLoop> loops;
   private final Consumer<String> onWaiting;
   /// Clients that wait for a replica. Evictions don't reach them, so closing the port ends them.
-  private final Set<Hold> held = ConcurrentHashMap.newKeySet();
+  private final Set<ReplicaWait> held = ConcurrentHashMap.newKeySet();
 
   private final ProxySupervisor proxies;
   private final List<StreamServer> servers = new ArrayList<>();
@@ -148,11 +148,11 @@ final class TcpListener extends PortListener {
 
   @Override
   void endHeld() {
-    held.forEach(Hold::retryNow);
+    held.forEach(ReplicaWait::retryNow);
   }
 
   /// Counts a held client; false at the limit.
-  boolean tryHold(Hold hold) {
+  boolean tryHold(ReplicaWait hold) {
     var count = counters.held.incrementAndGet();
     if (count > config.tcp().heldPerPortMax()) {
       counters.held.decrementAndGet();
@@ -165,7 +165,7 @@ final class TcpListener extends PortListener {
     return true;
   }
 
-  void endHold(Hold hold) {
+  void endHold(ReplicaWait hold) {
     held.remove(hold);
     counters.held.decrementAndGet();
   }
@@ -237,7 +237,7 @@ final class TcpListener extends PortListener {
       // Saves the two system calls for the addresses.
       return new TcpRelay(this, target, socket, null)::start;
     }
-    var origin = new Origin(socket.remoteAddress(), socket.localAddress());
+    var origin = new ConnectionAddresses(socket.remoteAddress(), socket.localAddress());
     return new TcpRelay(this, target, socket, origin)::start;
   }
 

@@ -2,7 +2,7 @@ package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.balance.Replica;
 import dev.skein.ingress.balance.Session;
-import dev.skein.ingress.socket.Origin;
+import dev.skein.ingress.socket.ConnectionAddresses;
 import dev.skein.ingress.socket.StreamSocket;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -30,8 +30,8 @@ final class TcpRelay implements Session {
 
   private final TcpListener listener;
   private final RelaySide client;
-  private final @Nullable Origin origin;
-  private final Hold hold;
+  private final @Nullable ConnectionAddresses origin;
+  private final ReplicaWait hold;
   private @Nullable RelaySide server;
   private @Nullable TcpPump pump;
   private @Nullable Replica replica;
@@ -43,9 +43,13 @@ final class TcpRelay implements Session {
   private final List<Replica> tried = new ArrayList<>();
   private boolean leaving;
 
-  TcpRelay(TcpListener listener, MeshLoop loop, StreamSocket socket, @Nullable Origin origin) {
+  TcpRelay(
+      TcpListener listener,
+      MeshLoop loop,
+      StreamSocket socket,
+      @Nullable ConnectionAddresses origin) {
     this.origin = origin;
-    this.hold = new Hold(listener, loop, this::retry);
+    this.hold = new ReplicaWait(listener, loop, this::retry);
     this.listener = listener;
     this.loop = loop;
     this.client = new RelaySide(this, socket, listener.counters.bytesFromClients);

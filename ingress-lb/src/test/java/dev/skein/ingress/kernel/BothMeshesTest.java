@@ -45,13 +45,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class BothMeshesTest {
   @Parameter boolean kernel;
-  private Site site;
+  private KernelTestbed site;
   private Endpoint near;
   private Endpoint far;
 
   @BeforeEach
   void build(@TempDir Path directory) throws IOException {
-    site = new Site(directory, kernel);
+    site = new KernelTestbed(directory, kernel);
     near = site.first.task("near");
     far = site.second.task("far");
     site.publish(near, far);
@@ -70,7 +70,8 @@ class BothMeshesTest {
       site.apply(near, far.draining());
       assertThat(site.first.ask()).startsWith("near");
       var text = "x".repeat(1_000_000);
-      var echo = Site.background(() -> client.socket.getInputStream().readNBytes(text.length()));
+      var echo =
+          KernelTestbed.background(() -> client.socket.getInputStream().readNBytes(text.length()));
       client.send(text);
       assertThat(echo.get()).isEqualTo(text.getBytes(US_ASCII));
       Await.until(
@@ -95,7 +96,7 @@ class BothMeshesTest {
         Stream.of(site.first, site.second)
             .map(
                 node ->
-                    Site.background(
+                    KernelTestbed.background(
                         () -> {
                           while (!stop.get()) {
                             assertThat(node.ask()).matches("(near|far) .*");
@@ -138,7 +139,7 @@ class BothMeshesTest {
       load.dead.set(true);
       // More than the clients could get before each has met the dead replica.
       load.await(load.after, 3 * Load.CLIENTS);
-      site.first.mesh.apply(Site.table(PortOptions.getDefaultInstance(), near));
+      site.first.mesh.apply(KernelTestbed.table(PortOptions.getDefaultInstance(), near));
       load.await(load.after, 50);
       kept.send("still here\n");
       assertThat(kept.line()).isEqualTo("still here");
@@ -154,7 +155,7 @@ class BothMeshesTest {
     final AtomicInteger after = new AtomicInteger();
     private final AtomicBoolean stop = new AtomicBoolean();
     private final List<Future<Boolean>> clients =
-        Stream.generate(() -> Site.background(this::run)).limit(CLIENTS).toList();
+        Stream.generate(() -> KernelTestbed.background(this::run)).limit(CLIENTS).toList();
 
     private boolean run() throws IOException {
       while (!dead.get() && !stop.get()) {
@@ -192,7 +193,7 @@ class BothMeshesTest {
     for (int i = 0; i < 1_000; i++) {
       var ready = i % 2 == 0 ? near : far;
       site.first.mesh.apply(
-          Site.table(
+          KernelTestbed.table(
               PortOptions.getDefaultInstance(), ready, (i % 2 == 0 ? far : near).draining()));
       assertThat(site.first.ask()).startsWith(ready.taskId());
     }
@@ -202,7 +203,7 @@ class BothMeshesTest {
   void aConnectionStaysAtTheOldAddressOfAMigratedTaskAndHoldsUpItsDrain() throws IOException {
     site.apply(far);
     var moved = new Endpoint("far", near.host(), near.port(), near.state(), near.inside());
-    try (var socket = site.outside.call(() -> new Socket(site.first.address, Site.PORT))) {
+    try (var socket = site.outside.call(() -> new Socket(site.first.address, KernelTestbed.PORT))) {
       socket.setSoTimeout(60_000);
       var answers = new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII));
       assertThat(answers.readLine()).startsWith("far");
@@ -223,11 +224,12 @@ class BothMeshesTest {
   @Test
   void aUdpClientLeavesARemovedReplicaAndItsSilenceEndsADrain() throws IOException {
     try (var socket = site.outside.call(() -> new DatagramSocket(0))) {
-      socket.connect(site.first.address, Site.PORT);
+      socket.connect(site.first.address, KernelTestbed.PORT);
       socket.setSoTimeout(1_000);
       site.apply(far);
       Await.until(
-          "an answer", () -> ask(socket).equals("far " + (kernel ? Site.CLIENT : "10.9.0.1")));
+          "an answer",
+          () -> ask(socket).equals("far " + (kernel ? KernelTestbed.CLIENT : "10.9.0.1")));
       site.apply(near);
       Await.until("the client has moved", () -> ask(socket).startsWith("near"));
       site.apply(near.draining(), far);
@@ -273,7 +275,7 @@ class BothMeshesTest {
   @Test
   void aClientWaitsWhileTheOnlyReplicaRefusesOrThereIsNone() throws Exception {
     site.apply(new Endpoint("dead", far.host(), 29_999, Endpoint.State.READY, far.inside()));
-    var refused = Site.background(site.first::ask);
+    var refused = KernelTestbed.background(site.first::ask);
     Await.until("it waits", () -> site.first.stats().held() == 1);
     site.apply(near);
     assertThat(refused.get()).startsWith("near");
@@ -281,7 +283,7 @@ class BothMeshesTest {
     var wanted = new CompletableFuture<String>();
     site.first.mesh.onWaiting(wanted::complete);
     site.apply();
-    var early = Site.background(site.first::ask);
+    var early = KernelTestbed.background(site.first::ask);
     assertThat(wanted.get(60, TimeUnit.SECONDS)).isEqualTo("web");
     site.apply(far);
     assertThat(early.get()).startsWith("far");
@@ -297,7 +299,9 @@ class BothMeshesTest {
     try (var client = site.first.connect()) {
       assertThat(client.line()).startsWith("far");
       assertThat(client.line())
-          .isEqualTo("PROXY TCP4 %s 10.9.0.1 %d 8080\r", Site.CLIENT, client.socket.getLocalPort());
+          .isEqualTo(
+              "PROXY TCP4 %s 10.9.0.1 %d 8080\r",
+              KernelTestbed.CLIENT, client.socket.getLocalPort());
       assertThatThrownBy(site.first::ask).isInstanceOf(SocketException.class);
     }
   }

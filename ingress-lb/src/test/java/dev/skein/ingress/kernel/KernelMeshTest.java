@@ -43,13 +43,13 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("root")
 @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class KernelMeshTest {
-  private Site site;
+  private KernelTestbed site;
   private Endpoint near;
   private Endpoint far;
 
   @BeforeEach
   void build(@TempDir Path directory) throws IOException {
-    site = new Site(directory, true);
+    site = new KernelTestbed(directory, true);
     near = site.first.task("near");
     far = site.second.task("far");
     site.publish(near, far);
@@ -63,16 +63,16 @@ class KernelMeshTest {
   private void bothTasksSeeTheClient() throws IOException {
     for (var node : List.of(site.first, site.second)) {
       assertThat(List.of(node.ask(), node.ask()))
-          .containsExactlyInAnyOrder("near " + Site.CLIENT, "far " + Site.CLIENT);
+          .containsExactlyInAnyOrder("near " + KernelTestbed.CLIENT, "far " + KernelTestbed.CLIENT);
     }
   }
 
   @Test
   void aPeerWithAnImpossibleAddressCostsNoOtherPeerItsRoute() throws IOException {
-    var peers = new ArrayList<Peer>();
-    for (var text : List.of(Site.CLIENT, "255.255.255.255", "10.9.0.1")) {
+    var peers = new ArrayList<TunnelPeer>();
+    for (var text : List.of(KernelTestbed.CLIENT, "255.255.255.255", "10.9.0.1")) {
       var address = InetAddress.ofLiteral(text);
-      peers.add(new Peer(address, address, peers.size()));
+      peers.add(new TunnelPeer(address, address, peers.size()));
     }
     new Tunnel(site.outside, peers, 4789, 0).ensure();
     assertThat(site.outside.ip(List.of("route show table all")))
@@ -127,12 +127,12 @@ class KernelMeshTest {
 
   /// The first attempt can fail: a process that is being started, such as `nft`, holds copies of
   /// the old sockets until it runs its program.
-  private static void rebind(Site.Node node, EndpointTable table) {
+  private static void rebind(KernelTestbed.Node node, EndpointTable table) {
     Await.until("the port is bound", () -> node.mesh.apply(table).complete());
   }
 
   private static String ask(Namespace from, String address) throws IOException {
-    try (var socket = from.call(() -> new Socket(address, Site.PORT))) {
+    try (var socket = from.call(() -> new Socket(address, KernelTestbed.PORT))) {
       socket.setSoTimeout(60_000);
       socket.shutdownOutput();
       return new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII).strip();
@@ -141,7 +141,7 @@ class KernelMeshTest {
 
   @Test
   void aPortWithAddressesAnswersOnlyAtThoseThatTheNodeHas() throws IOException {
-    var open = Site.table(PortOptions.getDefaultInstance(), far);
+    var open = KernelTestbed.table(PortOptions.getDefaultInstance(), far);
     var node = site.first;
     rebind(node, at(open, "127.0.0.1", "::1"));
     assertThat(node.run("nft", "list ruleset")).doesNotContain("numgen");
@@ -150,18 +150,19 @@ class KernelMeshTest {
     assertThatThrownBy(node::ask).hasMessageContaining("refused");
     try (var client = node.host.call(DatagramSocket::new)) {
       client.setSoTimeout(60_000);
-      var packet = new DatagramPacket(new byte[64], 64, InetAddress.ofLiteral("::1"), Site.PORT);
+      var packet =
+          new DatagramPacket(new byte[64], 64, InetAddress.ofLiteral("::1"), KernelTestbed.PORT);
       client.send(packet);
       client.receive(packet);
       assertThat(new String(packet.getData(), StandardCharsets.US_ASCII)).startsWith("far");
     }
-    assertThat(node.run("ss", "-Hlnu", "sport", Integer.toString(Site.PORT)).lines())
+    assertThat(node.run("ss", "-Hlnu", "sport", Integer.toString(KernelTestbed.PORT)).lines())
         .hasSize(2)
         .allMatch(line -> line.matches(".* (127.0.0.1|\\[::1]):8080 .*"));
 
     rebind(node, at(open, "10.9.0.11", "10.9.0.21"));
     assertThat(node.run("nft", "list table ip skein_mesh")).contains("10.9.0.11, 10.9.0.21");
-    assertThat(ask(site.outside, "10.9.0.11")).isEqualTo("far " + Site.CLIENT);
+    assertThat(ask(site.outside, "10.9.0.11")).isEqualTo("far " + KernelTestbed.CLIENT);
     assertThatThrownBy(node::ask).hasMessageContaining("refused");
     assertThatThrownBy(() -> ask(node.host, "127.0.0.1")).hasMessageContaining("refused");
     node.run("ip", "address", "add", "10.9.0.21/24", "dev", "eth0");
@@ -171,7 +172,7 @@ class KernelMeshTest {
     // A repair writes the whole table in other words.
     node.run("nft", "flush table ip skein_mesh");
     Await.until("the table is back", () -> node.run("nft", "list ruleset").contains("numgen"));
-    assertThat(ask(site.outside, "10.9.0.21")).isEqualTo("far " + Site.CLIENT);
+    assertThat(ask(site.outside, "10.9.0.21")).isEqualTo("far " + KernelTestbed.CLIENT);
     assertThatThrownBy(node::ask).hasMessageContaining("refused");
   }
 
@@ -185,14 +186,14 @@ class KernelMeshTest {
     }
   }
 
-  private Socket fromOnePort(Site.Node node) throws IOException {
+  private Socket fromOnePort(KernelTestbed.Node node) throws IOException {
     return site.outside.call(
         () -> {
           var socket = new Socket();
           socket.setReuseAddress(true);
           socket.setSoTimeout(60_000);
-          socket.bind(new InetSocketAddress(Site.CLIENT, 5_000));
-          socket.connect(new InetSocketAddress(node.address, Site.PORT), 60_000);
+          socket.bind(new InetSocketAddress(KernelTestbed.CLIENT, 5_000));
+          socket.connect(new InetSocketAddress(node.address, KernelTestbed.PORT), 60_000);
           return socket;
         });
   }
@@ -210,10 +211,11 @@ class KernelMeshTest {
       for (int size : sizes.toArray()) {
         try (var client = site.outside.call(DatagramSocket::new)) {
           client.setSoTimeout(60_000);
-          var packet = new DatagramPacket(new byte[size], size, site.first.address, Site.PORT);
+          var packet =
+              new DatagramPacket(new byte[size], size, site.first.address, KernelTestbed.PORT);
           client.send(packet);
           server.receive(packet);
-          assertThat(packet.getAddress().getHostAddress()).isEqualTo(Site.CLIENT);
+          assertThat(packet.getAddress().getHostAddress()).isEqualTo(KernelTestbed.CLIENT);
           server.send(packet);
           client.receive(packet);
           assertThat(packet.getLength()).isEqualTo(size);
@@ -226,7 +228,7 @@ class KernelMeshTest {
   void tcpSegmentsCrossTheTunnelWithoutFragments() throws IOException {
     site.apply(far);
     try (var client = site.first.connect()) {
-      assertThat(client.line()).isEqualTo("far " + Site.CLIENT);
+      assertThat(client.line()).isEqualTo("far " + KernelTestbed.CLIENT);
       // 1500 bytes less the headers of VXLAN, IP and TCP, and TCP's timestamps.
       for (var end : List.of(site.outside, site.namespace("far"))) {
         assertThat(end.run("ss", "-tin", "state", "established")).contains(" mss:1398 ");
@@ -267,7 +269,7 @@ class KernelMeshTest {
       for (var task : List.of("near ", "far ")) {
         Await.until(
             "the task sees the client",
-            () -> assertDoesNotThrow(node::ask).equals(task + Site.CLIENT));
+            () -> assertDoesNotThrow(node::ask).equals(task + KernelTestbed.CLIENT));
       }
     }
   }
@@ -288,12 +290,12 @@ class KernelMeshTest {
         .nft(
             "table ip booting { chain input { type filter hook input priority 0; policy drop; };"
                 + " }");
-    var client = Site.background(site.first::ask);
+    var client = KernelTestbed.background(site.first::ask);
     Await.until(
         "the SYN is tracked",
-        () -> site.first.run("conntrack", "--dump").contains("dport=" + Site.PORT));
+        () -> site.first.run("conntrack", "--dump").contains("dport=" + KernelTestbed.PORT));
     site.apply(near.draining(), far);
-    assertThat(client.get()).isEqualTo("far " + Site.CLIENT);
+    assertThat(client.get()).isEqualTo("far " + KernelTestbed.CLIENT);
     Await.until("the drain ends", () -> site.first.drained.contains("near"));
   }
 
@@ -321,28 +323,30 @@ class KernelMeshTest {
   void aDeadNodeCostsNoNewClientAlthoughItsReplicaIsStillListed() throws Exception {
     bothTasksSeeTheClient();
     site.second.run("ip", "link", "set", "eth0", "down");
-    var clients = Stream.generate(() -> Site.background(site.first::ask)).limit(32).toList();
+    var clients =
+        Stream.generate(() -> KernelTestbed.background(site.first::ask)).limit(32).toList();
     for (var client : clients) {
-      assertThat(client.get()).isEqualTo("near " + Site.CLIENT);
+      assertThat(client.get()).isEqualTo("near " + KernelTestbed.CLIENT);
     }
     site.second.run("ip", "link", "set", "eth0", "up");
     Await.until(
         "the node is used again",
-        () -> assertDoesNotThrow(site.first::ask).equals("far " + Site.CLIENT));
+        () -> assertDoesNotThrow(site.first::ask).equals("far " + KernelTestbed.CLIENT));
   }
 
   /// Sends bare packets, because few kernels have SCTP sockets.
   @Test
   void sctpAssociationsReachEachReplicaWithTheClientsAddress(@TempDir Path files)
       throws IOException {
-    var port = new PublishedPort("web", Site.PORT, Protocol.PROTOCOL_SCTP, List.of(near, far));
+    var port =
+        new PublishedPort("web", KernelTestbed.PORT, Protocol.PROTOCOL_SCTP, List.of(near, far));
     var table = new EndpointTable(List.of(port));
     assertThat(site.first.mesh.apply(table).listening()).containsExactly(port.key());
     var tasks = List.of(site.namespace("near"), site.namespace("far"));
     for (var task : tasks) {
       task.nft(
           "table ip seen { chain c { type filter hook input priority 0; ip saddr %s sctp dport 80 counter; }; }"
-              .formatted(Site.CLIENT));
+              .formatted(KernelTestbed.CLIENT));
     }
     for (int from = 5_000; from < 5_002; from++) {
       var packet = Files.write(files.resolve("init"), sctpInit(from));
@@ -362,7 +366,10 @@ class KernelMeshTest {
   /// RFC 9260, 3.1 and 3.3.2.
   private static byte[] sctpInit(int sourcePort) {
     var packet =
-        ByteBuffer.allocate(32).putShort((short) sourcePort).putShort((short) Site.PORT).putLong(0);
+        ByteBuffer.allocate(32)
+            .putShort((short) sourcePort)
+            .putShort((short) KernelTestbed.PORT)
+            .putLong(0);
     packet.put(HexFormat.of().parseHex("01000014000000010000ffff0001000100000001"));
     var checksum = new CRC32C();
     checksum.update(packet.array());
@@ -383,7 +390,7 @@ class KernelMeshTest {
     var chain = " { chain forward { type filter hook forward priority 0; }; }\n";
     site.first.host.nft(String.join(chain, tables) + chain);
     var deleting =
-        Site.background(
+        KernelTestbed.background(
             () -> {
               for (var table : tables.reversed()) {
                 site.first.host.nft("delete " + table);

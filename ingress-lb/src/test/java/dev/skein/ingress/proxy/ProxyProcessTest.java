@@ -18,7 +18,7 @@ import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.process.ProxyCommand;
 import dev.skein.ingress.process.ProxyDirectory;
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.MeshService;
@@ -78,7 +78,8 @@ class ProxyProcessTest {
   @BeforeAll
   static void packProgram() throws Exception {
     var jars = new ArrayList<String>();
-    for (var type : List.of(ProxyMesh.class, Libc.class, Latency.class, MeshService.class)) {
+    for (var type :
+        List.of(ProxyMesh.class, Libc.class, LatencyHistogram.class, MeshService.class)) {
       var classes = Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI());
       if (Files.isDirectory(classes)) {
         jars.add(program.resolve(type.getSimpleName() + ".jar").toString());

@@ -113,7 +113,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   /// Transfers leadership.
   @FunctionalInterface
-  public interface Succession {
+  public interface LeaderTransfer {
     /// Makes a manager the leader; completes when it leads.
     CompletableFuture<Void> to(String nodeId);
   }
@@ -121,7 +121,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   private final ClusterStore store;
   private final MutationExecutor mutations;
   private final Supplier<List<PeerStatus>> peers;
-  private final Succession succession;
+  private final LeaderTransfer succession;
   private final EventLog events;
   private final BiConsumer<LogsRequest, StreamObserver<LogsResponse>> logs;
   private final ClusterStats stats;
@@ -139,7 +139,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
       ClusterStore store,
       MutationExecutor mutations,
       Supplier<List<PeerStatus>> peers,
-      Succession succession,
+      LeaderTransfer succession,
       EventLog events,
       BiConsumer<LogsRequest, StreamObserver<LogsResponse>> logs,
       ClusterStats stats,

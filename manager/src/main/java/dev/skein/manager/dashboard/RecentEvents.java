@@ -32,7 +32,7 @@ final class RecentEvents {
   /// An attribute with a value that is worth a sentence.
   private record Rule(String attribute, String value, Condition condition, String text) {}
 
-  private record Said(Condition condition, String text) {}
+  private record Description(Condition condition, String text) {}
 
   private static final List<Rule> OF_NODES =
       List.of(
@@ -145,65 +145,68 @@ final class RecentEvents {
   }
 
   /// Null if the event is not worth a row.
-  private static @Nullable Said say(Event event, String node) {
+  private static @Nullable Description say(Event event, String node) {
     return switch (event.getType()) {
       case "node", "service", "stack" ->
           event.getAction().equals("remove")
-              ? new Said(CONDITION_IDLE, "was removed")
+              ? new Description(CONDITION_IDLE, "was removed")
               : sayOfPresent(event);
       case "task" ->
           List.of("failed", "rejected").contains(get(event, "state.new"))
-              ? new Said(CONDITION_FAILING, "lost a task on " + node + because(event))
+              ? new Description(CONDITION_FAILING, "lost a task on " + node + because(event))
               : null;
       default -> null;
     };
   }
 
-  private static @Nullable Said sayOfPresent(Event event) {
+  private static @Nullable Description sayOfPresent(Event event) {
     var isNew = event.getAction().equals("create");
     if (event.getType().equals("stack")) {
       return ofDeployment(event);
     }
     if (event.getType().equals("node")) {
-      return isNew ? new Said(CONDITION_HEALTHY, "joined the cluster") : byRule(event, OF_NODES);
+      return isNew
+          ? new Description(CONDITION_HEALTHY, "joined the cluster")
+          : byRule(event, OF_NODES);
     }
     if (isNew) {
-      return new Said(CONDITION_IDLE, "was created");
+      return new Description(CONDITION_IDLE, "was created");
     }
     var update = byRule(event, OF_SERVICES);
     if (update != null) {
       return update;
     }
     if (event.containsAttributes("image.new")) {
-      return new Said(
+      return new Description(
           CONDITION_IDLE, "got the image " + ViewText.withoutDigest(get(event, "image.new")));
     }
     if (event.containsAttributes("replicas.new")) {
       var how = event.containsAttributes("autoscale") ? "autoscaled" : "scaled";
       var change =
           "from %s to %s".formatted(get(event, "replicas.old"), get(event, "replicas.new"));
-      return new Said(CONDITION_IDLE, "was " + how + " " + change);
+      return new Description(CONDITION_IDLE, "was " + how + " " + change);
     }
     return null;
   }
 
-  private static Said ofDeployment(Event event) {
+  private static Description ofDeployment(Event event) {
     var revision = "revision " + get(event, "revision");
     return switch (get(event, "state")) {
-      case "deployed" -> new Said(CONDITION_HEALTHY, "deployed " + revision);
-      case "failed" -> new Said(CONDITION_FAILING, "failed to deploy " + revision + because(event));
+      case "deployed" -> new Description(CONDITION_HEALTHY, "deployed " + revision);
+      case "failed" ->
+          new Description(CONDITION_FAILING, "failed to deploy " + revision + because(event));
       default ->
           event.containsAttributes("err")
-              ? new Said(
+              ? new Description(
                   CONDITION_FAILING, "failed to deploy, and began to roll back" + because(event))
-              : new Said(CONDITION_IDLE, "began to deploy " + revision);
+              : new Description(CONDITION_IDLE, "began to deploy " + revision);
     };
   }
 
-  private static @Nullable Said byRule(Event event, List<Rule> rules) {
+  private static @Nullable Description byRule(Event event, List<Rule> rules) {
     for (var rule : rules) {
       if (get(event, rule.attribute).equals(rule.value)) {
-        return new Said(rule.condition, rule.text);
+        return new Description(rule.condition, rule.text);
       }
     }
     return null;

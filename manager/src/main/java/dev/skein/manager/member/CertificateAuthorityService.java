@@ -12,7 +12,7 @@ import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.manager.session.dispatch.ReportedAddress;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.Defaults;
-import dev.skein.model.Roots;
+import dev.skein.model.RootCertificates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.Cluster;
@@ -242,7 +242,7 @@ public final class CertificateAuthorityService
     String certificate;
     try {
       certificate =
-          RootAuthority.of(Roots.issuer(cluster), random)
+          RootAuthority.of(RootCertificates.issuer(cluster), random)
               .issue(
                   request,
                   new NodeSubject(node.getId(), node.getRole(), cluster.getId()),
@@ -254,7 +254,8 @@ public final class CertificateAuthorityService
     node.setCertificateExpiresAt(Times.timestamp(now.plus(expiry)));
     var change = isNew ? ChangeSets.create(node.build()) : ChangeSets.update(node.build());
     var index = UnaryResponse.await(store.propose(ChangeSets.of(now, change)));
-    if (!Roots.trusted(cluster(store.state())).equals(Roots.trusted(cluster))) {
+    if (!RootCertificates.trusted(cluster(store.state()))
+        .equals(RootCertificates.trusted(cluster))) {
       // The rotation did not wait for a node that it did not know yet.
       throw Status.ABORTED.withDescription("the root is being rotated; try again").asException();
     }
@@ -263,7 +264,7 @@ public final class CertificateAuthorityService
         .setCertificate(certificate)
         .setIndex(index)
         .setRole(node.getRole())
-        .setTrustRoot(Roots.trusted(cluster))
+        .setTrustRoot(RootCertificates.trusted(cluster))
         .setUnlockKey(node.getRole() == NodeRole.NODE_ROLE_MANAGER ? cluster.getUnlockKey() : "")
         .build();
   }

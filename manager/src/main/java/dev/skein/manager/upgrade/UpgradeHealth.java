@@ -28,7 +28,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
   /// Tasks that a baseline names. The others count only through their services.
   private static final int TASKS_MAX = 500;
 
-  private record Trouble(long size, String text) {}
+  private record Problem(long size, String text) {}
 
   /// Why the cluster can't risk the node now.
   Optional<String> obstacle() {
@@ -99,14 +99,14 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
         .findFirst();
   }
 
-  private Map<String, Trouble> troubles() {
-    var found = new TreeMap<String, Trouble>();
+  private Map<String, Problem> troubles() {
+    var found = new TreeMap<String, Problem>();
     for (var each : state.nodes().values()) {
       if (!NodeStates.isReady(each)) {
-        found.put(each.getId(), new Trouble(2, "node " + NodeNames.of(each) + " is not ready"));
+        found.put(each.getId(), new Problem(2, "node " + NodeNames.of(each) + " is not ready"));
       } else if (isUnreachable(each)) {
         found.put(
-            each.getId(), new Trouble(1, "manager " + NodeNames.of(each) + " is unreachable"));
+            each.getId(), new Problem(1, "manager " + NodeNames.of(each) + " is unreachable"));
       }
     }
     for (var service : state.services().values()) {
@@ -114,7 +114,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
       if (missing > 0) {
         found.put(
             service.getId(),
-            new Trouble(
+            new Problem(
                 missing,
                 "service %s lacks %d of its replicas"
                     .formatted(service.getSpec().getName(), missing)));
@@ -123,7 +123,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
     // A node lists a port only while it can't serve it.
     for (var capability : node.getDescription().getCapabilitiesList()) {
       if (!capability.getAvailable() && capability.getName().startsWith("published port ")) {
-        found.put(capability.getName(), new Trouble(1, lacks(capability)));
+        found.put(capability.getName(), new Problem(1, lacks(capability)));
       }
     }
     return found;

@@ -61,7 +61,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
   private final ClusterStore store;
   private final MutationExecutor mutations;
   private final Supplier<List<PeerStatus>> peers;
-  private final ControlService.Succession succession;
+  private final ControlService.LeaderTransfer succession;
   private final NodeSender sessions;
   private final PackageFile upload;
   private final Map<String, UpgradeReport> reports = new ConcurrentHashMap<>();
@@ -73,7 +73,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
       ClusterStore store,
       MutationExecutor mutations,
       Supplier<List<PeerStatus>> peers,
-      ControlService.Succession succession,
+      ControlService.LeaderTransfer succession,
       NodeSender sessions) {
     this.config = config;
     this.store = store;

@@ -1,7 +1,7 @@
 package dev.skein.node.address;
 
 import dev.skein.manager.ManagerNode;
-import dev.skein.node.directory.CurrentRecord;
+import dev.skein.node.directory.MembershipRecord;
 import dev.skein.overlay.NodeAddress;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.Node;
@@ -25,10 +25,10 @@ public final class AddressWatch {
 
   private static final Logger LOG = LoggerFactory.getLogger(AddressWatch.class);
 
-  private final CurrentRecord record;
+  private final MembershipRecord record;
   private volatile String problem = "";
 
-  public AddressWatch(CurrentRecord record) {
+  public AddressWatch(MembershipRecord record) {
     this.record = record;
   }
 

@@ -68,7 +68,7 @@ public final class RepositoryRestore implements AutoCloseable {
     say("opening " + source.getUrl());
     access.getRepositoryBuilder().setResticId(snapshots.open(access.build(), false));
     say("reading the state");
-    var chosen = BackupChoice.of(snapshots.states(), source, current);
+    var chosen = BackupSelector.of(snapshots.states(), source, current);
     spec.setName(chosen.repository());
     Backup backup;
     try (var in = Files.newInputStream(snapshots.read(chosen))) {

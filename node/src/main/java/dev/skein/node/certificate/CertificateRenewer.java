@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 /// of its life, as SwarmKit does, or at once if it is invalid or the node's role changes.
 ///
 /// A manager whose certificate is invalid or about to expire issues one for itself
-/// ([OwnAuthority]). That certificate stays in memory until the leader issues the next.
+/// ([SelfIssuer]). That certificate stays in memory until the leader issues the next.
 public final class CertificateRenewer implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(CertificateRenewer.class);
@@ -47,7 +47,7 @@ public final class CertificateRenewer implements AutoCloseable {
   private final NodeTls tls;
   private final IdentityStore store;
   private final Supplier<Channel> manager;
-  private final OwnAuthority own;
+  private final SelfIssuer own;
   private final Consumer<Identity> renewed;
   private final InstantSource clock;
   private final RandomGenerator random;
@@ -65,7 +65,7 @@ public final class CertificateRenewer implements AutoCloseable {
       NodeTls tls,
       IdentityStore store,
       Supplier<Channel> manager,
-      OwnAuthority own,
+      SelfIssuer own,
       Consumer<Identity> renewed,
       InstantSource clock,
       RandomGenerator random) {

@@ -48,7 +48,7 @@ public final class Enrolment {
               + manager
               + " is of another swarm than the join token, or its root was rotated since");
     }
-    var trusting = Handshake.client(null, JoinTrust.managersOf(root, clock.instant()));
+    var trusting = TlsSettings.client(null, JoinTrust.managersOf(root, clock.instant()));
     return over(
         Grpc.newChannelBuilder(manager, trusting).build(),
         channel -> issue(channel, keys, request.toBuilder().setToken(token.toString()).build()));
@@ -88,7 +88,7 @@ public final class Enrolment {
   }
 
   private static GetRootCertificateResponse rootOf(String manager) {
-    var trustingNobody = Handshake.client(null, JoinTrust.anyServer());
+    var trustingNobody = TlsSettings.client(null, JoinTrust.anyServer());
     return over(
         Grpc.newChannelBuilder(manager, trustingNobody).build(),
         channel ->

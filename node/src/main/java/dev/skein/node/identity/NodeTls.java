@@ -50,12 +50,12 @@ public final class NodeTls {
   /// [dev.skein.manager.rpc.auth.CallerInterceptor] allows nothing else.
   public ServerCredentials serverCredentials() {
     var trust = new ChainTrust(this::checkCaller, ChainTrust.refusing("this trusts callers only"));
-    return Handshake.server(keyManager(), trust);
+    return TlsSettings.server(keyManager(), trust);
   }
 
   /// For calls to a manager.
   public ChannelCredentials channelCredentials() {
-    return Handshake.client(keyManager(), managersOnly());
+    return TlsSettings.client(keyManager(), managersOnly());
   }
 
   /// Trusts only managers of this cluster, as client and as server: for Raft.
@@ -67,7 +67,7 @@ public final class NodeTls {
   public PeerTls peers() {
     return (socket, calling) -> {
       var trust = new ChainTrust(this::checkMember, this::checkMember);
-      var secured = Handshake.between(socket, calling, keyManager(), trust);
+      var secured = TlsSettings.between(socket, calling, keyManager(), trust);
       var certificate = (X509Certificate) secured.getSession().getPeerCertificates()[0];
       return new PeerTls.Secured(secured, NodeSubject.of(certificate).nodeId());
     };

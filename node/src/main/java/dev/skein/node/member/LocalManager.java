@@ -5,8 +5,8 @@ import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.leader.ManagerConfig;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.certificate.CertificateRenewer;
-import dev.skein.node.directory.CurrentRecord;
 import dev.skein.node.directory.DaemonFiles;
+import dev.skein.node.directory.MembershipRecord;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.node.identity.RootCheck;
 import dev.skein.node.process.OpenFiles;
@@ -46,7 +46,7 @@ public final class LocalManager {
   private static final long LOOK_AGAIN_NANOS = Duration.ofMillis(20).toNanos();
 
   private final DaemonFiles files;
-  private final CurrentRecord record;
+  private final MembershipRecord record;
   private final NodeTls tls;
   private final CertificateRenewer renewer;
   private final ManagerGroup group;
@@ -60,7 +60,7 @@ public final class LocalManager {
   /// @param control connected to the manager while it serves
   LocalManager(
       DaemonFiles files,
-      CurrentRecord record,
+      MembershipRecord record,
       NodeTls tls,
       CertificateRenewer renewer,
       ManagerGroup group,

@@ -5,7 +5,7 @@ import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.OpenFiles;
 import dev.skein.node.process.SystemClock;
 import dev.skein.node.upgrade.Installer;
-import dev.skein.overlay.EarlyNames;
+import dev.skein.overlay.StartupDns;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.worker.NodeDescriber;
@@ -34,7 +34,7 @@ public final class LocalWorkers {
   private final String version;
   private final CompletableFuture<Path> socket = new CompletableFuture<>();
   private final NodeDescriber describer;
-  private final EarlyNames names = new EarlyNames();
+  private final StartupDns names = new StartupDns();
 
   public LocalWorkers(
       DaemonOptions options, DaemonFiles files, OpenFiles openFiles, String version) {
@@ -58,7 +58,7 @@ public final class LocalWorkers {
   }
 
   /// Answers the running tasks' names until a worker is created.
-  public EarlyNames names() {
+  public StartupDns names() {
     return names;
   }
 

@@ -4,7 +4,7 @@ import dev.skein.manager.ManagerNode;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.Features;
 import dev.skein.node.address.NodeAddresses;
-import dev.skein.node.directory.CurrentRecord;
+import dev.skein.node.directory.MembershipRecord;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.JoinRaftRequest;
 import dev.skein.proto.v1.JoinRaftResponse;
@@ -39,7 +39,7 @@ public final class ManagerGroup {
   private static final int ADMISSION_SECONDS = 40;
   private static final long LEAVE_AGAIN_MS = 200;
 
-  private final CurrentRecord record;
+  private final MembershipRecord record;
   private final ManagerChannels channels;
   private final Supplier<@Nullable ManagerNode> own;
   private final SecureRandom random;
@@ -49,7 +49,7 @@ public final class ManagerGroup {
 
   /// @param own the manager on this node; null while none runs
   ManagerGroup(
-      CurrentRecord record,
+      MembershipRecord record,
       ManagerChannels channels,
       Supplier<@Nullable ManagerNode> own,
       SecureRandom random) {

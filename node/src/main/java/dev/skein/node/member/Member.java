@@ -9,15 +9,15 @@ import dev.skein.node.address.AddressWatch;
 import dev.skein.node.backup.ImageSources;
 import dev.skein.node.backup.RepositoryBackup;
 import dev.skein.node.certificate.CertificateRenewer;
-import dev.skein.node.certificate.OwnAuthority;
-import dev.skein.node.directory.CurrentRecord;
+import dev.skein.node.certificate.SelfIssuer;
 import dev.skein.node.directory.DaemonFiles;
+import dev.skein.node.directory.MembershipRecord;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.node.process.SystemClock;
 import dev.skein.node.support.Doctor;
-import dev.skein.node.support.MemberParts;
+import dev.skein.node.support.MemberSnapshot;
 import dev.skein.node.upgrade.Installer;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
@@ -73,7 +73,7 @@ public final class Member implements AutoCloseable {
 
   private final DaemonFiles files;
   private final RepositoryBackup backups;
-  private final CurrentRecord record;
+  private final MembershipRecord record;
   private final Owner owner;
   private final NodeTls tls;
   private final IdentityStore identityStore;
@@ -94,7 +94,7 @@ public final class Member implements AutoCloseable {
       SwitchedChannel control,
       LocalWorkers workers,
       SecureRandom random) {
-    this.record = new CurrentRecord(files, record);
+    this.record = new MembershipRecord(files, record);
     this.files = files;
     backups = new RepositoryBackup(files);
     this.owner = owner;
@@ -109,7 +109,7 @@ public final class Member implements AutoCloseable {
             tls,
             files.identityStore(),
             group::any,
-            new OwnAuthority(files, this::record, this::replica, SystemClock.WALL, random),
+            new SelfIssuer(files, this::record, this::replica, SystemClock.WALL, random),
             ignored -> renewed(),
             SystemClock.WALL,
             random);
@@ -155,8 +155,8 @@ public final class Member implements AutoCloseable {
     return tls.identity();
   }
 
-  public MemberParts parts() {
-    return new MemberParts(tls, worker, manager.running());
+  public MemberSnapshot parts() {
+    return new MemberSnapshot(tls, worker, manager.running());
   }
 
   public ManagerGroup group() {

@@ -4,8 +4,8 @@ import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.metrics.LabeledCounter;
 import dev.skein.metrics.Metrics;
-import dev.skein.metrics.Tally;
 import dev.skein.model.AuditLog;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AuditQuery;
@@ -44,8 +44,8 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
   private final LineFiles changes;
   private final LineFiles refusals;
   private final LineFiles logins;
-  private final Tally outcomes =
-      new Tally("outcome", "done", "begun", "refused", "failed", "unknown");
+  private final LabeledCounter outcomes =
+      new LabeledCounter("outcome", "done", "begun", "refused", "failed", "unknown");
   private final LongAdder lost = new LongAdder();
   private volatile boolean failing;
 

@@ -1,6 +1,6 @@
 package dev.skein.node.monitor;
 
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
@@ -41,8 +41,8 @@ public final class Scrape implements Metrics {
   }
 
   @Override
-  public void histogram(String name, String help, Latency value, String... labels) {
-    var buckets = ClassicHistogramBuckets.of(Latency.boundsSeconds(), value.counts());
+  public void histogram(String name, String help, LatencyHistogram value, String... labels) {
+    var buckets = ClassicHistogramBuckets.of(LatencyHistogram.boundsSeconds(), value.counts());
     histograms
         .computeIfAbsent(name, _ -> HistogramSnapshot.builder().name(name).help(help))
         .dataPoint(

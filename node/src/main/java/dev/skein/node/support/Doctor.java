@@ -37,7 +37,7 @@ public final class Doctor implements NodeSupport {
   private final LocalNode node;
   private final Monitor monitor;
   private final String label;
-  private final Supplier<@Nullable MemberParts> member;
+  private final Supplier<@Nullable MemberSnapshot> member;
   private final InstantSource clock;
   private final NodeChecks checks;
   private final NodeFiles files;
@@ -49,7 +49,7 @@ public final class Doctor implements NodeSupport {
       Monitor monitor,
       String hostname,
       Path dataRoot,
-      Supplier<@Nullable MemberParts> member,
+      Supplier<@Nullable MemberSnapshot> member,
       InstantSource clock,
       LongSupplier nanoTime) {
     this.node = node;

@@ -33,8 +33,8 @@ final class NodeChecks {
   private final Path dataRoot;
   private final InstantSource clock;
   private final LongSupplier nanoTime;
-  private final TimedWork<List<Finding>> timed =
-      new TimedWork<>(
+  private final TimeLimiter<List<Finding>> timed =
+      new TimeLimiter<>(
           LIMIT,
           (check, reason) ->
               List.of(
@@ -54,7 +54,7 @@ final class NodeChecks {
   /// The findings. Only those about the whole cluster have their node set.
   ///
   /// @param member null outside a swarm, and while locked
-  List<Finding> examine(LocalNodeInfo info, @Nullable MemberParts member) {
+  List<Finding> examine(LocalNodeInfo info, @Nullable MemberSnapshot member) {
     var worker = member == null ? null : member.worker();
     var checks = new LinkedHashMap<String, Callable<List<Finding>>>();
     checks.put(
@@ -72,20 +72,20 @@ final class NodeChecks {
                     peer -> MemberChecks.port(peer.address(), ManagerProbe.connect(peer))));
       }
     }
-    checks.put("disk space", () -> List.of(MachineChecks.space(dataRoot)));
-    checks.put("disk fsync", () -> List.of(MachineChecks.fsync(dataRoot, nanoTime)));
-    checks.put("open files", () -> List.of(MachineChecks.openFiles()));
-    checks.put("kernel and containerd", () -> MachineChecks.capabilities(worker, info.getError()));
+    checks.put("disk space", () -> List.of(HostChecks.space(dataRoot)));
+    checks.put("disk fsync", () -> List.of(HostChecks.fsync(dataRoot, nanoTime)));
+    checks.put("open files", () -> List.of(HostChecks.openFiles()));
+    checks.put("kernel and containerd", () -> HostChecks.capabilities(worker, info.getError()));
     if (worker != null) {
       checks.put("agent", () -> monitor.liveness().stream().map(NodeChecks::finding).toList());
       checks.put(
           "image space",
-          () -> worker.imageDiskPercent().stream().mapToObj(MachineChecks::imageSpace).toList());
+          () -> worker.imageDiskPercent().stream().mapToObj(HostChecks::imageSpace).toList());
       if (worker.isConnected()) {
         checks.put("image transfers", () -> MemberChecks.transfers(worker.transfers().probe()));
-        checks.put("volumes", () -> MachineChecks.seals(worker.straySeals()));
+        checks.put("volumes", () -> HostChecks.seals(worker.straySeals()));
       }
-      checks.put("tasks", () -> MachineChecks.tasks(worker.taskWarnings()));
+      checks.put("tasks", () -> HostChecks.tasks(worker.taskWarnings()));
       checks.put("overlay traffic", () -> overlay(worker));
     }
     return timed.run(checks).stream().flatMap(List::stream).toList();

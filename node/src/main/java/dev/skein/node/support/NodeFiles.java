@@ -35,7 +35,8 @@ final class NodeFiles {
 
   private final LocalNode node;
   private final Monitor monitor;
-  private final TimedWork<BundleFile> timed = new TimedWork<>(NodeChecks.LIMIT, NodeFiles::missing);
+  private final TimeLimiter<BundleFile> timed =
+      new TimeLimiter<>(NodeChecks.LIMIT, NodeFiles::missing);
 
   NodeFiles(LocalNode node, Monitor monitor) {
     this.node = node;

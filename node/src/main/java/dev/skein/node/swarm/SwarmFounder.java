@@ -10,9 +10,9 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
-import dev.skein.node.address.DataPath;
+import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
-import dev.skein.node.certificate.OwnAuthority;
+import dev.skein.node.certificate.SelfIssuer;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.member.LocalManager;
@@ -70,8 +70,8 @@ public record SwarmFounder(
   public Member found(InitRequest request) throws Exception {
     requireValid(request);
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
-    var dataAddress = DataPath.address(request.getDataPathAddr());
-    var settings = DataPath.of(request);
+    var dataAddress = DataPathRules.address(request.getDataPathAddr());
+    var settings = DataPathRules.of(request);
     requireUsable(addresses);
     var now = SystemClock.WALL.instant();
     var root = RootAuthority.create(now, random);
@@ -104,7 +104,7 @@ public record SwarmFounder(
     var dropsUnasked = asked.hasSource() && !asked.hasRejoinWithin();
     var request = dropsUnasked ? asked.toBuilder().setDropNodes(true).build() : asked;
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
-    var dataAddress = DataPath.address(request.getDataPathAddr());
+    var dataAddress = DataPathRules.address(request.getDataPathAddr());
     requireUsable(addresses);
     var now = SystemClock.WALL.instant();
     var cluster = RestoredState.cluster(backup, request, now, random);
@@ -130,7 +130,7 @@ public record SwarmFounder(
   private Identity firstIdentity(Cluster cluster, Instant now) {
     var subject =
         new NodeSubject(new IdSource(random).next(), NodeRole.NODE_ROLE_MANAGER, cluster.getId());
-    return OwnAuthority.newIdentity(cluster, subject, now, random)
+    return SelfIssuer.newIdentity(cluster, subject, now, random)
         .withUnlockKey(UnlockKey.of(cluster.getUnlockKey()));
   }
 
@@ -288,7 +288,7 @@ public record SwarmFounder(
     var addresses =
         NodeAddresses.of(record).changed(request.getListenAddr(), request.getAdvertiseAddr());
     requireUnchanged(request);
-    var dataAddress = DataPath.address(request.getDataPathAddr());
+    var dataAddress = DataPathRules.address(request.getDataPathAddr());
     if (request.getSpec().getEncryptionConfig().getAutoLockManagers()
         && identity.unlockKey() == null) {
       throw new ApiException(400, "turn autolock on afterwards: skein swarm update --autolock");

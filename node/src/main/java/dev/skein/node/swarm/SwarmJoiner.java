@@ -6,7 +6,7 @@ import dev.skein.api.http.ApiException;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.model.Defaults;
 import dev.skein.model.UserText;
-import dev.skein.node.address.DataPath;
+import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.identity.Enrolment;
@@ -66,7 +66,7 @@ public record SwarmJoiner(
       throw new ApiException(400, "at least 1 RemoteAddr is required to join");
     }
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
-    var dataAddress = DataPath.address(request.getDataPathAddr());
+    var dataAddress = DataPathRules.address(request.getDataPathAddr());
     var problem = addresses.problem();
     if (!problem.isEmpty() && !addresses.isLocal()) {
       throw new ApiException(400, problem);

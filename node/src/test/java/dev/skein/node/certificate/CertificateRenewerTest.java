@@ -211,9 +211,9 @@ final class CertificateRenewerTest {
         random);
   }
 
-  private OwnAuthority own(ClusterState state) {
+  private SelfIssuer own(ClusterState state) {
     var record = NodeRecord.newBuilder().setNodeId("m1").setRaftId("r1").build();
-    return new OwnAuthority(
+    return new SelfIssuer(
         new DaemonFiles(directory), () -> record, () -> state, () -> LATER, random);
   }
 

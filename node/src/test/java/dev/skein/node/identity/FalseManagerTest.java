@@ -75,7 +75,7 @@ final class FalseManagerTest {
   @BeforeEach
   void shakeHandsOnce() throws IOException {
     var address = serve(AUTHORITY.manager("m1"));
-    var anyone = Handshake.client(null, JoinTrust.anyServer());
+    var anyone = TlsSettings.client(null, JoinTrust.anyServer());
     var channel = Grpc.newChannelBuilder(address, anyone).build();
     assertThat(Echo.callPatiently(channel)).isNotEmpty();
     channel.shutdownNow();
@@ -207,7 +207,7 @@ final class FalseManagerTest {
     var started =
         NettyServerBuilder.forAddress(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                Handshake.server(tls.keyManager(), JoinTrust.anyServer()))
+                TlsSettings.server(tls.keyManager(), JoinTrust.anyServer()))
             .addService(new Authority())
             .addService(new Dispatcher())
             .build()

@@ -6,7 +6,7 @@ import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.image.service.ImageRecordsService;
 import dev.skein.manager.image.transfer.TransferService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Features;
 import dev.skein.model.ImageName;
@@ -103,7 +103,8 @@ final class TransferLab implements AutoCloseable {
             public void gauge(String name, String help, double value, String... labels) {}
 
             @Override
-            public void histogram(String name, String help, Latency value, String... labels) {}
+            public void histogram(
+                String name, String help, LatencyHistogram value, String... labels) {}
           });
       return sent.get();
     }

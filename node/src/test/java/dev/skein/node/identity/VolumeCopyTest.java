@@ -445,7 +445,7 @@ final class VolumeCopyTest {
   private void assertHopeless(VolumeJobPhase phase, String reason) throws IOException {
     Files.createDirectories(staging.resolve("v"));
     assertThatThrownBy(() -> pull(phase))
-        .isInstanceOf(VolumeCopier.Hopeless.class)
+        .isInstanceOf(VolumeCopier.PermanentFailure.class)
         .hasMessageContaining(reason);
   }
 

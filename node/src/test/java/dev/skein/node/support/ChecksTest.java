@@ -91,10 +91,10 @@ class ChecksTest {
   @Test
   void tasksWithTheSameWarningShareOneShortFinding() {
     var warnings = Map.of("output was lost", List.of("g", "f", "e", "d", "c", "b", "a"));
-    var finding = MachineChecks.tasks(warnings).getFirst();
+    var finding = HostChecks.tasks(warnings).getFirst();
     assertThat(result(finding)).isEqualTo("warning");
     assertThat(finding.getDetail()).isEqualTo("a, b, c, d, e and 2 more: output was lost");
-    assertThat(MachineChecks.tasks(Map.of())).map(ChecksTest::result).containsExactly("ok");
+    assertThat(HostChecks.tasks(Map.of())).map(ChecksTest::result).containsExactly("ok");
   }
 
   @Test
@@ -124,7 +124,7 @@ class ChecksTest {
 
   @Test
   void aHangingCheckIsReportedAndNotStartedAgain() {
-    var timed = new TimedWork<String>(Duration.ofMillis(50), (_, reason) -> reason);
+    var timed = new TimeLimiter<String>(Duration.ofMillis(50), (_, reason) -> reason);
     var disk = new CompletableFuture<String>();
     try {
       assertThat(timed.run(Map.of("disk", disk::get))).containsExactly("no answer in time");

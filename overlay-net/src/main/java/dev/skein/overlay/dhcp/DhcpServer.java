@@ -19,7 +19,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Serves [Leases] in one task's namespace, on virtual threads.
+/// Serves [DhcpResponder] in one task's namespace, on virtual threads.
 public final class DhcpServer implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(DhcpServer.class);
@@ -67,7 +67,7 @@ public final class DhcpServer implements AutoCloseable {
     while (socket.isOpen()) {
       try {
         socket.receive(buffer.clear());
-        var answer = Leases.answer(guest, Arrays.copyOf(buffer.array(), buffer.position()));
+        var answer = DhcpResponder.answer(guest, Arrays.copyOf(buffer.array(), buffer.position()));
         if (answer.isPresent()) {
           Objects.requireNonNull(sockets.get(answer.get().card().getGateway()))
               .send(answer.get().message(), new InetSocketAddress(answer.get().to(), CLIENT_PORT));

@@ -219,7 +219,7 @@ public final class NameServer implements AutoCloseable {
     var offered = query.getOPT() == null ? 0 : query.getOPT().getPayloadSize();
     var bytesMax =
         stream ? Message.MAXLENGTH : Math.clamp(offered, PLAIN_DATAGRAM_BYTES, DATAGRAM_BYTES_MAX);
-    return Names.answer(networks.get(), taskId, query.getQuestion())
+    return NameResolver.answer(networks.get(), taskId, query.getQuestion())
         .map(records -> answer(query, records, bytesMax));
   }
 

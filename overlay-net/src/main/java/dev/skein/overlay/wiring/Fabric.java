@@ -3,9 +3,9 @@ package dev.skein.overlay.wiring;
 import com.google.protobuf.ByteString;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Firewall;
+import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.NeighbourTable;
 import dev.skein.host.net.NftChains;
-import dev.skein.host.net.Router;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
@@ -49,11 +49,11 @@ public final class Fabric {
   private final WireGuard wireGuard;
   private final Switch bridges;
   private final Uplinks uplinks;
-  private final Rules rules;
+  private final StaticNftTable rules;
   private final NftChains ports;
   private final Map<String, Sandbox> sandboxes = new ConcurrentSkipListMap<>();
   private final Queue<Sandbox> released = new ConcurrentLinkedQueue<>();
-  private final Problems problems = new Problems();
+  private final NetworkErrors problems = new NetworkErrors();
   private NetworkTable stored = NetworkTable.EMPTY;
 
   /// @param wireGuardProgram implements WireGuard in user space; empty for the kernel's
@@ -64,7 +64,7 @@ public final class Fabric {
     wireGuard = new WireGuard(node, wireGuardProgram);
     bridges = new Switch(node, wireGuard);
     uplinks = new Uplinks(node);
-    rules = new Rules(node.host(), "skein_" + node.tag());
+    rules = new StaticNftTable(node.host(), "skein_" + node.tag());
     ports = new NftChains(node.host(), "skein_" + node.tag() + "_ports");
   }
 
@@ -364,7 +364,7 @@ public final class Fabric {
       problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
     }
     if (all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent())) {
-      problems.attempt("forwarding", () -> Router.repair(node.host()));
+      problems.attempt("forwarding", () -> IpForwarding.repair(node.host()));
     }
   }
 
@@ -418,7 +418,7 @@ public final class Fabric {
     }
     if (!uplinks.anyPresent()) {
       Firewall.close(node.host(), Uplinks.PREFIX);
-      Router.release(node.host());
+      IpForwarding.release(node.host());
     }
     stored = NetworkTable.EMPTY;
     for (var file : FileTree.list(node.directory())) {

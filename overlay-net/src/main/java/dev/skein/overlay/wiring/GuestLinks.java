@@ -42,7 +42,7 @@ final class GuestLinks {
       // An invalid address in a record would break the rules of the whole node.
       guest
           .getPreviousBuilder()
-          .setPeer(CommandWords.address(guest.getPrevious().getPeer()).getHostAddress());
+          .setPeer(IpArguments.address(guest.getPrevious().getPeer()).getHostAddress());
     }
     for (var link : task.getLinksList()) {
       describe(guest.addCardsBuilder().setMtu(node.mtu(link.getNetwork())), link);
@@ -71,13 +71,13 @@ final class GuestLinks {
   /// The router takes the subnet's gateway address, which no task gets.
   private static void describe(GuestCard.Builder card, Link link) {
     var subnets = link.getNetwork().getSubnetsList();
-    var own = CommandWords.address(link.getAddresses(0));
+    var own = IpArguments.address(link.getAddresses(0));
     var gateway =
         subnets.stream()
             .filter(config -> Cidr.parse(config.getSubnet()).contains(own))
             .map(IpamConfig::getGateway)
             .findFirst();
-    card.setGateway(CommandWords.address(gateway.orElse("")).getHostAddress());
+    card.setGateway(IpArguments.address(gateway.orElse("")).getHostAddress());
     for (var address : link.getAddressesList()) {
       // There is no proxy for the neighbour discovery of a whole subnet, as there is for ARP.
       card.addAddresses(Cidr.parse(address).isIpv4() ? address : Networks.bare(address) + "/128");
@@ -110,7 +110,7 @@ final class GuestLinks {
       for (var text : card.getAddressesList()) {
         var isIpv4 = Cidr.parse(text).isIpv4();
         var lines = isIpv4 ? ipv4 : ipv6;
-        var address = CommandWords.address(text).getHostAddress();
+        var address = IpArguments.address(text).getHostAddress();
         var source = isIpv4 ? " src " + card.getGateway() : "";
         lines.add(
             "address replace %s dev %s"

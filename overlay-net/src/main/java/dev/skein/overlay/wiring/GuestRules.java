@@ -2,7 +2,7 @@ package dev.skein.overlay.wiring;
 
 import dev.skein.model.Networks;
 import dev.skein.overlay.dns.NameServer;
-import dev.skein.overlay.wiring.Rules.Chain;
+import dev.skein.overlay.wiring.StaticNftTable.Chain;
 import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.SandboxRecord;
@@ -51,13 +51,13 @@ final class GuestRules {
   static List<InetAddress> addresses(Guest guest) {
     return guest.getCardsList().stream()
         .flatMap(card -> card.getAddressesList().stream())
-        .map(CommandWords::address)
+        .map(IpArguments::address)
         .toList();
   }
 
   private static Stream<String> addresses(Guest guest, String family) {
     return addresses(guest).stream()
-        .filter(address -> CommandWords.family(address).equals(family))
+        .filter(address -> IpArguments.family(address).equals(family))
         .map(InetAddress::getHostAddress);
   }
 
@@ -66,11 +66,11 @@ final class GuestRules {
     return List.of(
         from + " ip saddr 0.0.0.0 ip daddr 255.255.255.255 udp dport 67 accept",
         from + " ip daddr 127.0.0.0/8 drop",
-        from + " ip saddr != %s drop".formatted(CommandWords.set(addresses(guest, "ip"))),
+        from + " ip saddr != %s drop".formatted(IpArguments.set(addresses(guest, "ip"))),
         from
             + " ip6 saddr != %s drop"
                 .formatted(
-                    CommandWords.set(
+                    IpArguments.set(
                         Stream.concat(Stream.of("fe80::/10"), addresses(guest, "ip6")))));
   }
 
@@ -81,7 +81,7 @@ final class GuestRules {
         "iifname %s ip daddr %s meta l4proto { tcp, udp } th dport 53 dnat ip to %s:%d"
             .formatted(
                 TAPS,
-                CommandWords.set(cards.stream().map(GuestCard::getGateway)),
+                IpArguments.set(cards.stream().map(GuestCard::getGateway)),
                 NameServer.ADDRESS,
                 NameServer.PORT));
     if (task.getUplink() != 0) {
@@ -110,7 +110,7 @@ final class GuestRules {
     for (var address : addresses(guest)) {
       rules.add(
           "%s daddr %s meta mark set %d"
-              .formatted(CommandWords.family(address), address.getHostAddress(), TO_GUEST));
+              .formatted(IpArguments.family(address), address.getHostAddress(), TO_GUEST));
     }
     return rules;
   }
@@ -139,8 +139,8 @@ final class GuestRules {
     for (var i = 0; i < task.getLinksCount(); i++) {
       var card = guest.getCards(i);
       for (var text : card.getAddressesList()) {
-        var own = CommandWords.address(text);
-        var family = CommandWords.family(own);
+        var own = IpArguments.address(text);
+        var family = IpArguments.family(own);
         // The guest may have chosen the address of another card.
         rules.add(
             "iifname %1$s oifname %2$s %3$s saddr != %4$s snat %3$s to %4$s"

@@ -3,7 +3,7 @@ package dev.skein.overlay.wiring;
 import dev.skein.host.net.NftRule;
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.table.NetworkTable;
-import dev.skein.overlay.wiring.Rules.Chain;
+import dev.skein.overlay.wiring.StaticNftTable.Chain;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.SandboxRecord;
 import java.net.Inet4Address;
@@ -65,9 +65,9 @@ final class HostRules {
           "ip daddr %s meta l4proto . th dport %s iifname != { lo, %s } ip saddr != %s drop"
               .formatted(
                   node.address().getHostAddress(),
-                  CommandWords.set(confined.stream()),
+                  IpArguments.set(confined.stream()),
                   MESH_TUNNEL,
-                  CommandWords.set(members)));
+                  IpArguments.set(members)));
     }
     return rules;
   }
@@ -89,23 +89,23 @@ final class HostRules {
         var peer = relay.peer();
         rules.add(
             "%s %s saddr %s accept"
-                .formatted(match, CommandWords.family(peer), peer.getHostAddress()));
+                .formatted(match, IpArguments.family(peer), peer.getHostAddress()));
         rules.add(match + " drop");
       }
     }
     if (vnis.isEmpty()) {
       return rules;
     }
-    var family = CommandWords.family(node.dataAddress());
+    var family = IpArguments.family(node.dataAddress());
     var members =
         Stream.concat(
                 Stream.of(node.dataAddress()),
                 table.peers().values().stream()
                     .flatMap(peer -> NumericAddress.parse(peer.getAddr()).stream()))
-            .filter(address -> CommandWords.family(address).equals(family))
+            .filter(address -> IpArguments.family(address).equals(family))
             .map(InetAddress::getHostAddress);
-    rules.add("%s %s saddr %s accept".formatted(vxlan, family, CommandWords.set(members)));
-    rules.add("%s @th,96,24 %s drop".formatted(vxlan, CommandWords.set(vnis.stream())));
+    rules.add("%s %s saddr %s accept".formatted(vxlan, family, IpArguments.set(members)));
+    rules.add("%s @th,96,24 %s drop".formatted(vxlan, IpArguments.set(vnis.stream())));
     return rules;
   }
 

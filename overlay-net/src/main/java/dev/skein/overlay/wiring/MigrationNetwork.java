@@ -65,12 +65,12 @@ public final class MigrationNetwork {
 
   /// Turns the task's namespace into a relay, if any connection needs one. Else leaves it as it is.
   public void handOver(String taskId, String migrationId, String target) throws IOException {
-    var id = "relay-" + CommandWords.digest(migrationId);
+    var id = "relay-" + IpArguments.digest(migrationId);
     var task = fabric.sandbox(taskId).orElse(null);
     if (task != null
         && fabric.sandbox(id).isEmpty()
         && flows(task).stream().anyMatch(GuestFlows::needsRelay)) {
-      var peer = CommandWords.address(target).getHostAddress();
+      var peer = IpArguments.address(target).getHostAddress();
       var record = task.record().toBuilder().clearLinks().clearPorts();
       record
           .getGuestBuilder()

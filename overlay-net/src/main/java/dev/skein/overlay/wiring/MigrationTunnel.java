@@ -33,12 +33,12 @@ record MigrationTunnel(String link, Guest.Relay end) {
   /// Far above the networks' ids, and below those of [Underlay#vni]. Each end has its own, because
   /// the nodes may share a kernel.
   int vni() {
-    var hash = Integer.parseInt(CommandWords.digest(end.getMigrationId()), 0, 5, 16);
+    var hash = Integer.parseInt(IpArguments.digest(end.getMigrationId()), 0, 5, 16);
     return 1 << 22 | hash << 1 | (link.equals(NEXT) ? 1 : 0);
   }
 
   InetAddress peer() {
-    return CommandWords.address(end.getPeer());
+    return IpArguments.address(end.getPeer());
   }
 
   String ownAddress() {
@@ -74,14 +74,14 @@ record MigrationTunnel(String link, Guest.Relay end) {
     namespace.bridge(
         List.of(
             "fdb replace %s dev %s dst %s vni %d self permanent"
-                .formatted(CommandWords.mac(far), tunnel, peer().getHostAddress(), vni() ^ 1)));
+                .formatted(IpArguments.mac(far), tunnel, peer().getHostAddress(), vni() ^ 1)));
     namespace.disableIpv6(link);
     var guest = Networks.bare(sandbox.record().getGuest().getCards(0).getAddresses(0));
     namespace.ip(
         List.of(
             "address replace %s peer %s dev %s".formatted(own, far, link),
-            "link set %s address %s up".formatted(link, CommandWords.mac(own)),
-            "neigh replace %s lladdr %s dev %s".formatted(far, CommandWords.mac(far), link),
+            "link set %s address %s up".formatted(link, IpArguments.mac(own)),
+            "neigh replace %s lladdr %s dev %s".formatted(far, IpArguments.mac(far), link),
             link.equals(NEXT)
                 ? "route replace %s via %s table %d".formatted(guest, far, GuestRules.TO_GUEST)
                 : "route replace default via %s table %d".formatted(far, GuestRules.RELAYED)));

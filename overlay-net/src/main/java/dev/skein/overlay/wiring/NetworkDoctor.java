@@ -96,8 +96,8 @@ public final class NetworkDoctor {
 
   private Optional<String> fault(Sandbox from, Network network, NetworkEndpoint to, int mtu)
       throws IOException {
-    if (!CommandWords.family(CommandWords.address(to.getNodeAddr()))
-        .equals(CommandWords.family(node.dataAddress()))) {
+    if (!IpArguments.family(IpArguments.address(to.getNodeAddr()))
+        .equals(IpArguments.family(node.dataAddress()))) {
       return Optional.of("the two nodes have different IP versions: set --data-path-addr");
     }
     for (var id : List.of(node.nodeId(), to.getNodeId())) {
@@ -110,7 +110,7 @@ public final class NetworkDoctor {
                 .formatted(peer.getHostname(), peer.getAddr()));
       }
     }
-    var target = new InetSocketAddress(CommandWords.address(to.getAddresses(0)), CLOSED_PORT);
+    var target = new InetSocketAddress(IpArguments.address(to.getAddresses(0)), CLOSED_PORT);
     if (!answers(from, target, 1)) {
       return Optional.of(
           "no answer: open UDP port %d between %s and %s in both directions, in every firewall"

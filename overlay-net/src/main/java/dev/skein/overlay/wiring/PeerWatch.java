@@ -152,7 +152,7 @@ public final class PeerWatch implements AutoCloseable {
     try {
       channel.configureBlocking(false);
       channel.connect(
-          new InetSocketAddress(CommandWords.address(path.address), NetworkDoctor.CLOSED_PORT));
+          new InetSocketAddress(IpArguments.address(path.address), NetworkDoctor.CLOSED_PORT));
     } catch (IOException | IllegalArgumentException e) {
       LOG.debug("no probe on {}", path, e);
     }

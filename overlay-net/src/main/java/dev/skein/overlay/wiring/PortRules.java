@@ -66,7 +66,7 @@ final class PortRules {
         return rule.to(node.address());
       }
       if (!config.getHostAddr().isEmpty()) {
-        return rule.to(CommandWords.address(config.getHostAddr()));
+        return rule.to(IpArguments.address(config.getHostAddr()));
       }
       return node.everyAddress() ? rule.toThisHost() : rule.to(node.address());
     }

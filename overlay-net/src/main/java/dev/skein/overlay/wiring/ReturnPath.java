@@ -45,7 +45,7 @@ final class ReturnPath {
       if (task.has(link)) {
         // A namespace inherits the node's filter, and the strict one (1) would drop these clients.
         sandbox.namespace().sysctl("net.ipv4.conf." + link + ".rp_filter", "2");
-        task.routeMarked(MARK, link, CommandWords.address(Uplinks.GATEWAY));
+        task.routeMarked(MARK, link, IpArguments.address(Uplinks.GATEWAY));
       }
     }
   }
@@ -107,7 +107,7 @@ final class ReturnPath {
     var subnets = new ArrayList<Subnet>();
     if (task.getPortsCount() > 0) {
       for (var link : task.getLinksList()) {
-        var own = CommandWords.address(link.getAddresses(0));
+        var own = IpArguments.address(link.getAddresses(0));
         link.getNetwork().getSubnetsList().stream()
             .map(config -> Cidr.parse(config.getSubnet()))
             .filter(Cidr::isIpv4)
@@ -118,6 +118,6 @@ final class ReturnPath {
   }
 
   private static InetAddress uplink(SandboxRecord task) {
-    return CommandWords.address(Uplinks.address(task.getUplink()));
+    return IpArguments.address(Uplinks.address(task.getUplink()));
   }
 }

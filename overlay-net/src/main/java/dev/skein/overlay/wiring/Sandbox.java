@@ -38,7 +38,7 @@ public final class Sandbox {
   private final Namespace namespace;
   private final Path file;
   private final NftChains rules;
-  private final Rules guestRules;
+  private final StaticNftTable guestRules;
   private volatile SandboxRecord record = SandboxRecord.getDefaultInstance();
   private @Nullable NameServer names;
   private @Nullable DhcpServer leases;
@@ -52,11 +52,11 @@ public final class Sandbox {
 
   Sandbox(Underlay node, String id) {
     this.node = node;
-    this.id = CommandWords.name(id);
+    this.id = IpArguments.name(id);
     namespace = new Namespace(node.directory().resolve(id + SUFFIX));
     file = node.directory().resolve(id + ".record");
     rules = new NftChains(namespace, "skein");
-    guestRules = new Rules(namespace, "skein_guest");
+    guestRules = new StaticNftTable(namespace, "skein_guest");
   }
 
   String id() {

@@ -32,7 +32,7 @@ final class Segment {
   private int mtu;
 
   /// Null when only the kernel knows.
-  private @Nullable Forwarding entries;
+  private @Nullable ForwardingEntries entries;
 
   /// @param links the switch's links by name: [#DOWN], or else the name of their bridge, if any
   Segment(Underlay node, Namespace namespace, Network network, Map<String, String> links) {
@@ -44,18 +44,18 @@ final class Segment {
   }
 
   String bridge() {
-    var id = CommandWords.name(network.getId());
+    var id = IpArguments.name(network.getId());
     return "br-" + id.substring(0, Math.min(id.length(), 12));
   }
 
   /// The name changes with the node's address, and so the link is made anew.
   String tunnel() {
-    return "vx-" + CommandWords.digest(network.getId() + node.dataAddress().getHostAddress());
+    return "vx-" + IpArguments.digest(network.getId() + node.dataAddress().getHostAddress());
   }
 
   static String port(Sandbox sandbox, Link link) {
     return "ve-"
-        + CommandWords.digest(sandbox.id() + link.getNetwork().getId() + link.getAddressesList());
+        + IpArguments.digest(sandbox.id() + link.getNetwork().getId() + link.getAddressesList());
   }
 
   /// Makes the bridge, and leads it to the other nodes while the table has the network.
@@ -71,13 +71,13 @@ final class Segment {
     }
     if (!links.containsKey(tunnel())) {
       addTunnel(table.port());
-      entries = Forwarding.NONE;
+      entries = ForwardingEntries.NONE;
       followed = null;
     }
     raise(tunnel(), bridge());
     if (!overlay.equals(followed)) {
-      var before = entries == null ? Forwarding.found(namespace, tunnel(), vni) : entries;
-      var wanted = Forwarding.wanted(node, overlay, tunnel());
+      var before = entries == null ? ForwardingEntries.found(namespace, tunnel(), vni) : entries;
+      var wanted = ForwardingEntries.wanted(node, overlay, tunnel());
       entries = null;
       wanted.replace(namespace, before);
       entries = wanted;
@@ -118,7 +118,7 @@ final class Segment {
       if (!links.containsKey(port)) {
         var mac =
             link.getMacAddress().isEmpty()
-                ? CommandWords.mac(link.getAddresses(0))
+                ? IpArguments.mac(link.getAddresses(0))
                 : link.getMacAddress();
         task.addVeth(inner, mac, mtu(), port, namespace);
         links.put(port, DOWN);
@@ -128,13 +128,13 @@ final class Segment {
       }
       task.raise(inner);
       for (var address : link.getAddressesList()) {
-        task.address(inner, CommandWords.address(address), Cidr.parse(address).prefixLength());
+        task.address(inner, IpArguments.address(address), Cidr.parse(address).prefixLength());
       }
       var own = link.getAddressesList().stream().map(Cidr::parse).toList();
       for (var config : network.getSubnetsList()) {
         var subnet = Cidr.parse(config.getSubnet());
         if (!own.contains(subnet)) {
-          task.route(inner, CommandWords.address(subnet.toString()), subnet.prefixLength(), null);
+          task.route(inner, IpArguments.address(subnet.toString()), subnet.prefixLength(), null);
         }
       }
     }

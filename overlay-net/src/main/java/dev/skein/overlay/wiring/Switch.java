@@ -54,10 +54,10 @@ final class Switch {
                 "net.ipv4.conf.all.arp_ignore", "8",
                 "net.ipv6.conf.default.addr_gen_mode", "1",
                 "net.ipv6.conf.default.accept_ra", "0"));
-    for (var row : CommandWords.rows(namespace.run("ip", "-json", "link"))) {
-      var up = CommandWords.text(row, "flags").contains("\"UP\"");
+    for (var row : IpArguments.rows(namespace.run("ip", "-json", "link"))) {
+      var up = IpArguments.text(row, "flags").contains("\"UP\"");
       links.put(
-          CommandWords.text(row, "ifname"), up ? CommandWords.text(row, "master") : Segment.DOWN);
+          IpArguments.text(row, "ifname"), up ? IpArguments.text(row, "master") : Segment.DOWN);
     }
     known = true;
   }

@@ -144,7 +144,7 @@ final class TaskRules {
   }
 
   static Collection<List<InetAddress>> byFamily(Set<InetAddress> addresses) {
-    return addresses.stream().collect(Collectors.groupingBy(CommandWords::family)).values();
+    return addresses.stream().collect(Collectors.groupingBy(IpArguments::family)).values();
   }
 
   static String chain(InetAddress vip) {

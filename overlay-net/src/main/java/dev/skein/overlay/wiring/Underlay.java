@@ -40,7 +40,7 @@ public record Underlay(
       String nodeId, InetAddress address, InetAddress dataAddress, boolean everyAddress) {
     return new Underlay(
         Namespace.HOST,
-        NODES.resolve(CommandWords.name(nodeId)),
+        NODES.resolve(IpArguments.name(nodeId)),
         nodeId,
         address,
         dataAddress,
@@ -60,7 +60,7 @@ public record Underlay(
 
   /// Tells this node's things in the host's namespace from those of other nodes that share it.
   String tag() {
-    return CommandWords.digest(String.valueOf(directory.getFileName()));
+    return IpArguments.digest(String.valueOf(directory.getFileName()));
   }
 
   /// The source of VXLAN packets: the data address, or any if no link has it, as behind NAT.
@@ -92,7 +92,7 @@ public record Underlay(
     return node.isLoopbackAddress()
         ? 1 << 23
             | Integer.parseInt(
-                CommandWords.digest(network.getId() + node.getHostAddress()), 0, 6, 16)
+                IpArguments.digest(network.getId() + node.getHostAddress()), 0, 6, 16)
         : network.getVni();
   }
 }

@@ -1,7 +1,7 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Netlink;
-import dev.skein.host.net.Router;
 import dev.skein.model.Cidr;
 import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.SandboxRecord;
@@ -77,7 +77,7 @@ public final class Uplinks {
   ///
   /// @param taken this node's numbers, whose links may be missing just now
   int freeNumber(String taskId, Collection<Integer> taken) throws IOException {
-    var start = Integer.parseInt(CommandWords.digest(taskId), 0, 7, 16);
+    var start = Integer.parseInt(IpArguments.digest(taskId), 0, 7, 16);
     try (var host = new Netlink(node.host())) {
       for (var i = 0; i < COUNT; i++) {
         var number = FIRST + (start + i) % COUNT;
@@ -102,9 +102,8 @@ public final class Uplinks {
   /// The task addresses that have their route. The kernel drops it when the link goes down or loses
   /// its address, and [#plug] adds it last, so it stands for the whole uplink.
   Set<String> routed() throws IOException {
-    return CommandWords.rows(node.host().run("ip", "-json", "route", "show", "root", RANGE))
-        .stream()
-        .map(route -> CommandWords.text(route, "dst"))
+    return IpArguments.rows(node.host().run("ip", "-json", "route", "show", "root", RANGE)).stream()
+        .map(route -> IpArguments.text(route, "dst"))
         .collect(Collectors.toSet());
   }
 
@@ -113,30 +112,30 @@ public final class Uplinks {
     var record = sandbox.record();
     var outer = PREFIX + record.getUplink();
     var inner = innerName(record);
-    var address = CommandWords.address(address(record.getUplink()));
-    var gateway = CommandWords.address(GATEWAY);
+    var address = IpArguments.address(address(record.getUplink()));
+    var gateway = IpArguments.address(GATEWAY);
     if (mtu == 0) {
       mtu = node.mtu();
     }
     try (var host = new Netlink(node.host());
         var task = new Netlink(sandbox.namespace())) {
       if (!task.has(inner)) {
-        host.addVeth(outer, CommandWords.mac(GATEWAY), mtu, inner, sandbox.namespace());
+        host.addVeth(outer, IpArguments.mac(GATEWAY), mtu, inner, sandbox.namespace());
       }
       task.address(inner, address, 32);
       sandbox.namespace().disableIpv6(inner);
       task.raise(inner);
-      task.route(inner, CommandWords.address("0.0.0.0"), 0, gateway);
+      task.route(inner, IpArguments.address("0.0.0.0"), 0, gateway);
       ReturnPath.route(sandbox);
-      Router.require(node.host());
+      IpForwarding.require(node.host());
       node.host().sysctl("net.ipv4.conf." + outer + ".route_localnet", "1");
       node.host().disableIpv6(outer);
       host.address(outer, gateway, 32);
       host.setGroup(outer, record.getBridged() ? BRIDGED : leadsOut(record) ? OUTBOUND : INTERNAL);
       host.raise(outer);
       for (var further : record.getLinkLocalAddressesList()) {
-        task.address(inner, CommandWords.address(further), 32);
-        host.route(outer, CommandWords.address(further), 32, null);
+        task.address(inner, IpArguments.address(further), 32);
+        host.route(outer, IpArguments.address(further), 32, null);
       }
       host.route(outer, address, 32, null);
     }

@@ -29,14 +29,15 @@ final class WireGuard {
   private static final int MTU = 9000;
 
   /// Otherwise a task could send VXLAN packets of other networks to the switch itself.
-  private static final Map<String, Rules.Chain> NO_INPUT_FROM_TASKS =
+  private static final Map<String, StaticNftTable.Chain> NO_INPUT_FROM_TASKS =
       Map.of(
           "input",
-          new Rules.Chain("filter hook input priority 0", List.of("iifname \"br-*\" drop")));
+          new StaticNftTable.Chain(
+              "filter hook input priority 0", List.of("iifname \"br-*\" drop")));
 
   private final Underlay node;
   private final Namespace namespace;
-  private final Rules rules;
+  private final StaticNftTable rules;
   private final String program;
   private String privateKey = "";
   private String nextPrivateKey = "";
@@ -48,7 +49,7 @@ final class WireGuard {
     this.node = node;
     this.program = program;
     namespace = Switch.namespace(node);
-    rules = new Rules(namespace, "skein");
+    rules = new StaticNftTable(namespace, "skein");
   }
 
   /// Where the node at an address listens. WireGuard takes a port on all addresses, so each node on

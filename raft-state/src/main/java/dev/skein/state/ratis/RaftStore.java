@@ -1,6 +1,6 @@
 package dev.skein.state.ratis;
 
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.ChangeSet;
@@ -20,7 +20,7 @@ import java.util.concurrent.atomic.LongAdder;
 public final class RaftStore implements ClusterStore {
   private final RaftNode node;
   private final ClusterStateMachine machine;
-  private final Latency commits = new Latency();
+  private final LatencyHistogram commits = new LatencyHistogram();
   private final LongAdder failures = new LongAdder();
 
   /// Wraps a running node, which its owner closes.

@@ -7,7 +7,7 @@ import static dev.skein.system.parser.Texts.several;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.overlay.dhcp.Leases;
+import dev.skein.overlay.dhcp.DhcpResponder;
 import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.GuestCard;
 import java.util.Collections;
@@ -43,7 +43,7 @@ class DhcpPropertyTest extends ParserProperties {
     var answer = Bounded.parse(() -> answer(input)).orElseThrow();
     answer.ifPresent(
         text -> {
-          assertThat(text.length()).isBetween(300, Leases.ANSWER_BYTES_MAX);
+          assertThat(text.length()).isBetween(300, DhcpResponder.ANSWER_BYTES_MAX);
           assertThat(text).startsWith("\2").matches("(?s).*\377\0*");
           assertThat(text.substring(16, 20)).isIn("\12\0\1\2", "\0\0\0\0");
         });
@@ -57,7 +57,7 @@ class DhcpPropertyTest extends ParserProperties {
   }
 
   private static Optional<String> answer(String message) {
-    return Leases.answer(GUEST, message.getBytes(ISO_8859_1))
+    return DhcpResponder.answer(GUEST, message.getBytes(ISO_8859_1))
         .map(answer -> ISO_8859_1.decode(answer.message()).toString());
   }
 }

@@ -11,7 +11,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import com.google.protobuf.ByteString;
 import dev.skein.model.RepositoryCheck;
-import dev.skein.model.RepositoryPlace;
+import dev.skein.model.RepositoryLocation;
 import java.util.List;
 import java.util.Map;
 import net.jqwik.api.Arbitrary;
@@ -40,8 +40,9 @@ class RepositoryPropertyTest extends ParserProperties {
 
   @Override
   boolean check(String input) {
-    var place = Bounded.parse(() -> RepositoryPlace.parse(input), IllegalArgumentException.class);
-    if (place.orElse(null) instanceof RepositoryPlace.Sftp(var user, var host, var port)) {
+    var place =
+        Bounded.parse(() -> RepositoryLocation.parse(input), IllegalArgumentException.class);
+    if (place.orElse(null) instanceof RepositoryLocation.Sftp(var user, var host, var port)) {
       // They become arguments of ssh.
       assertThat(List.of(user, host)).allMatch(word -> word.matches("[\\w:.][\\w.:-]*"));
       assertThat(port).isBetween(1, 65_535);
@@ -76,7 +77,7 @@ class RepositoryPropertyTest extends ParserProperties {
           .isThrownBy(() -> RepositoryCheck.s3Variables(ByteString.copyFromUtf8(text)))
           .withMessageNotContaining("hunter2");
       assertThatIllegalArgumentException()
-          .isThrownBy(() -> RepositoryPlace.parse(text))
+          .isThrownBy(() -> RepositoryLocation.parse(text))
           .withMessageNotContaining("hunter2");
     }
   }

@@ -179,7 +179,7 @@ final class SimulatedJobExecutor {
       throw new IOException("cannot copy volume " + name);
     }
     if (worker.isDiskFull()) {
-      throw new VolumeCopier.Hopeless("the disk is full");
+      throw new VolumeCopier.PermanentFailure("the disk is full");
     }
     disk.staging(job).put(name, new SimulatedDisk.Copy(copy.data, copy.writes));
     if (source.runsWith(name, "")) {

@@ -115,7 +115,7 @@ final class StateAtRestStoryTest {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = {"DamagedNodeTest", "StorageTest"})
+  @ReleaseOnly(cheaper = {"RecoveryAdviceTest", "StorageTest"})
   void damagedOrForeignStateIsNeverServed() throws Exception {
     var services = services();
     var foreign = CLUSTER.addStranger("foreign");

@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
 /// A node's agent: gives the core its events and carries out its decisions.
 ///
 /// One thread owns the core and handles all events in turn. Task operations, log reading and file
-/// writing run on virtual threads. A [LeaderLink] keeps the session with the leader. Closing the
+/// writing run on virtual threads. A [SessionKeeper] keeps the session with the leader. Closing the
 /// agent leaves its tasks running.
 public final class Agent implements AutoCloseable {
 
@@ -70,7 +70,7 @@ public final class Agent implements AutoCloseable {
   private final TaskRunner runner;
   private final TaskFiles files;
   private final LogPublisher logs;
-  private final LeaderLink link;
+  private final SessionKeeper link;
   private final AgentCore core;
   private final Thread loop;
   private final CompletableFuture<Void> quiet = new CompletableFuture<>();
@@ -121,7 +121,7 @@ public final class Agent implements AutoCloseable {
     logs = new LogPublisher(tasks::get, runner::runtimeOf, blocking);
     var memory = journal.read();
     link =
-        new LeaderLink(
+        new SessionKeeper(
             config, connector, memory.managers().getAddrsList(), this::post, new SessionListener());
     core = new AgentCore(memory.mesh());
     recover(memory);
@@ -407,7 +407,7 @@ public final class Agent implements AutoCloseable {
     }
   }
 
-  private final class SessionListener implements LeaderLink.Listener {
+  private final class SessionListener implements SessionKeeper.Listener {
     @Override
     public void received(DispatcherMessage message, ManagerSession session) {
       files.received(message);

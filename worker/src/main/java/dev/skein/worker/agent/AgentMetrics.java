@@ -1,8 +1,8 @@
 package dev.skein.worker.agent;
 
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LabeledCounter;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.metrics.Tally;
 import dev.skein.model.TaskStates;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.util.HashMap;
@@ -16,9 +16,16 @@ import org.jspecify.annotations.Nullable;
 public final class AgentMetrics {
   private final LongAdder sessions = new LongAdder();
   private final LongAdder starts = new LongAdder();
-  private final Tally ends = new Tally("state", "complete", "shutdown", "failed", "rejected");
-  private final Map<String, Latency> phases =
-      Map.of("prepare", new Latency(), "start", new Latency(), "health", new Latency());
+  private final LabeledCounter ends =
+      new LabeledCounter("state", "complete", "shutdown", "failed", "rejected");
+  private final Map<String, LatencyHistogram> phases =
+      Map.of(
+          "prepare",
+          new LatencyHistogram(),
+          "start",
+          new LatencyHistogram(),
+          "health",
+          new LatencyHistogram());
 
   /// When each starting task began its phase.
   private final Map<String, Long> sinceNanos = new HashMap<>();

@@ -2,7 +2,7 @@ package dev.skein.worker.agent;
 
 import com.google.protobuf.Message;
 import dev.skein.host.file.CheckedFile;
-import dev.skein.host.file.SetAside;
+import dev.skein.host.file.Quarantine;
 import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
@@ -56,7 +56,7 @@ public final class FileJournal implements Journal {
 
   /// Opens the journal, and makes its directory if necessary.
   public static FileJournal open(Path directory) throws IOException {
-    SetAside.unlessDirectory(directory);
+    Quarantine.unlessDirectory(directory);
     var journal = new FileJournal(directory);
     journal.writer.start();
     return journal;
@@ -86,7 +86,7 @@ public final class FileJournal implements Journal {
             managers.mergeFrom(CheckedFile.read(file));
           }
         } catch (IOException e) {
-          SetAside.move(file, e.getMessage() == null ? e.toString() : e.getMessage());
+          Quarantine.move(file, e.getMessage() == null ? e.toString() : e.getMessage());
         }
       }
     } catch (IOException e) {
@@ -156,7 +156,7 @@ public final class FileJournal implements Journal {
         pending.clear();
       }
       try {
-        SetAside.unlessDirectory(directory);
+        Quarantine.unlessDirectory(directory);
       } catch (IOException e) {
         LOG.warn("{} can't be made: {}", directory, e.toString());
       }

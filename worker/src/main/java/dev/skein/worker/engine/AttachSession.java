@@ -7,7 +7,7 @@ import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.TerminalSize;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.RawReader;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /// A session with a container's main process. The output comes from its log, so the container never
 /// waits for a client or for the daemon. `docker run` attaches first and starts the container then.
-final class AttachSession implements Session {
+final class AttachSession implements ProcessSession {
   private final ContainerAccess access;
   private final ContainerInfo container;
   private final ExecRun run;
@@ -79,7 +79,7 @@ final class AttachSession implements Session {
   }
 
   @Override
-  public int carry(Calls.Sink<ExecOutput> sink) throws IOException, InterruptedException {
+  public int carry(BlockingCalls.Sink<ExecOutput> sink) throws IOException, InterruptedException {
     decided.await();
     if (failure != null) {
       throw failure;

@@ -4,7 +4,7 @@ import static dev.skein.worker.engine.RunOptions.require;
 import static java.util.Objects.requireNonNull;
 
 import dev.skein.host.file.CheckedFile;
-import dev.skein.host.file.SetAside;
+import dev.skein.host.file.Quarantine;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.model.Times;
@@ -15,7 +15,7 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.NetworkUpdate;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import io.grpc.Status;
 import java.io.IOException;
 import java.net.NetworkInterface;
@@ -88,7 +88,7 @@ final class BridgeNetworks {
     var spec = request.getSpec();
     check(spec);
     if (Networks.isLocal(spec.getName()) || find(spec.getName()).isPresent()) {
-      throw Calls.conflict("network with name " + spec.getName() + " already exists");
+      throw BlockingCalls.conflict("network with name " + spec.getName() + " already exists");
     }
     require(
         networks.size() < NETWORKS_MAX,
@@ -101,8 +101,8 @@ final class BridgeNetworks {
         .getSpecBuilder()
         .setDriver(Networks.BRIDGE)
         .setEnableIpv6(network.getSubnetsCount() > 1);
-    SetAside.unlessDirectory(requireNonNull(directory.getParent()));
-    SetAside.unlessDirectory(directory);
+    Quarantine.unlessDirectory(requireNonNull(directory.getParent()));
+    Quarantine.unlessDirectory(directory);
     CheckedFile.write(directory.resolve(network.getId()), network.build().toByteArray(), true);
     networks.put(network.getId(), network.build());
   }
@@ -150,7 +150,7 @@ final class BridgeNetworks {
   synchronized void remove(String id) throws IOException {
     var network = networks.get(id);
     if (network == null) {
-      throw Calls.notFound("network " + id + " not found");
+      throw BlockingCalls.notFound("network " + id + " not found");
     }
     leases.forEach(
         (container, held) -> {
@@ -170,7 +170,7 @@ final class BridgeNetworks {
   synchronized List<String> lease(String containerId, Network network, EndpointAddresses asked) {
     var id = network.getId();
     if (!networks.containsKey(id)) {
-      throw Calls.notFound("network " + network.getSpec().getName() + " not found");
+      throw BlockingCalls.notFound("network " + network.getSpec().getName() + " not found");
     }
     var taken = new HashSet<String>();
     leases.values().forEach(held -> taken.addAll(held.getOrDefault(id, List.of())));

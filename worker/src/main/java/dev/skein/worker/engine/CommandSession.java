@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.host.process.Pipe;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.TerminalSize;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.runtime.UserCommand;
 import java.io.IOException;
 import java.time.InstantSource;
@@ -13,7 +13,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 
 /// A session with a command of its own.
-final class CommandSession implements Session {
+final class CommandSession implements ProcessSession {
   /// What a command left in the background may keep its pipes open, and write on. After the
   /// command's end a pipe is waited for this long in all. Waiting for the client does not count.
   private static final long LATE_MILLIS_MAX = 2500;
@@ -33,7 +33,7 @@ final class CommandSession implements Session {
   }
 
   @Override
-  public int carry(Calls.Sink<ExecOutput> sink) throws Exception {
+  public int carry(BlockingCalls.Sink<ExecOutput> sink) throws Exception {
     var copies = new ArrayList<FutureTask<UserCommand.Output>>();
     try {
       for (var pipe : command.outputs()) {
@@ -55,7 +55,7 @@ final class CommandSession implements Session {
   }
 
   private UserCommand.Output copy(
-      UserCommand.Output pipe, boolean isStdout, Calls.Sink<ExecOutput> sink)
+      UserCommand.Output pipe, boolean isStdout, BlockingCalls.Sink<ExecOutput> sink)
       throws IOException, InterruptedException {
     var lateMillis = 0L;
     var lateBytes = 0;

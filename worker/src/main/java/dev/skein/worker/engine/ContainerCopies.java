@@ -8,7 +8,7 @@ import dev.skein.host.archive.Unpacker;
 import dev.skein.proto.v1.ArchivePart;
 import dev.skein.proto.v1.ContainerPath;
 import dev.skein.proto.v1.PathStat;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRoot;
@@ -51,7 +51,8 @@ record ContainerCopies(NodeContainers containers) {
                     work);
               });
     } else {
-      throw Calls.conflict("container " + ref + " has ended, and a task's files end with it");
+      throw BlockingCalls.conflict(
+          "container " + ref + " has ended, and a task's files end with it");
     }
   }
 
@@ -68,7 +69,7 @@ record ContainerCopies(NodeContainers containers) {
     return stat.build();
   }
 
-  void copyOut(ContainerPath request, Calls.Sink<ArchivePart> sink)
+  void copyOut(ContainerPath request, BlockingCalls.Sink<ArchivePart> sink)
       throws IOException, RuntimeRejection, InterruptedException {
     inside(
         request.getRef(),
@@ -80,7 +81,7 @@ record ContainerCopies(NodeContainers containers) {
 
   StreamObserver<ArchivePart> copyIn(StreamObserver<Empty> caller) {
     var incoming = new Incoming((ServerCallStreamObserver<Empty>) caller);
-    Thread.startVirtualThread(() -> Calls.perform(caller, () -> unpack(incoming)));
+    Thread.startVirtualThread(() -> BlockingCalls.perform(caller, () -> unpack(incoming)));
     return incoming;
   }
 
@@ -97,9 +98,9 @@ record ContainerCopies(NodeContainers containers) {
   }
 
   static final class Outgoing extends OutputStream {
-    private final Calls.Sink<ArchivePart> sink;
+    private final BlockingCalls.Sink<ArchivePart> sink;
 
-    Outgoing(Calls.Sink<ArchivePart> sink) {
+    Outgoing(BlockingCalls.Sink<ArchivePart> sink) {
       this.sink = sink;
     }
 

@@ -16,7 +16,7 @@ import dev.skein.proto.v1.EndpointSettings;
 import dev.skein.proto.v1.HostConfig;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkSettings;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -64,7 +64,7 @@ final class ContainerEndpoints {
     var before = container.getNetworkSettings();
     var network = name(connection.getNetwork(), bridges);
     if (key(before, network).isPresent()) {
-      throw Calls.conflict("the container is in network " + network + " already");
+      throw BlockingCalls.conflict("the container is in network " + network + " already");
     }
     return checked(
         before.toBuilder().putNetworks(network, of(connection.getEndpointConfig())).build(),
@@ -78,7 +78,8 @@ final class ContainerEndpoints {
     return before.toBuilder()
         .removeNetworks(
             key(before, name(network, bridges))
-                .orElseThrow(() -> Calls.conflict("the container is not in network " + network)))
+                .orElseThrow(
+                    () -> BlockingCalls.conflict("the container is not in network " + network)))
         .build();
   }
 

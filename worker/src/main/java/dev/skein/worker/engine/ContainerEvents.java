@@ -4,7 +4,7 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -95,7 +95,7 @@ final class ContainerEvents {
   }
 
   /// Sends an empty event, then those of the request's time.
-  void stream(EventsRequest request, Calls.Sink<Event> sink)
+  void stream(EventsRequest request, BlockingCalls.Sink<Event> sink)
       throws InterruptedException, IOException {
     var since = Times.instant(request.getSince());
     var until = request.hasUntil() ? Times.instant(request.getUntil()) : Instant.MAX;

@@ -13,7 +13,7 @@ import dev.skein.proto.v1.EndpointSettings;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.proto.v1.Node;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.HashMap;
@@ -138,7 +138,7 @@ public final class ContainerNetworks {
   Map<String, NetworkAttachment> obtain(String id, Map<String, ContainerNetwork> wanted)
       throws IOException, InterruptedException {
     if (outsideSwarm && !wanted.isEmpty()) {
-      throw Calls.notFound("network " + wanted.keySet().iterator().next() + " not found");
+      throw BlockingCalls.notFound("network " + wanted.keySet().iterator().next() + " not found");
     }
     var requests = wanted.values();
     var held = asked.getOrDefault(id, List.of());

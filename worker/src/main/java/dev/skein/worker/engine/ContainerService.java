@@ -1,6 +1,6 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.worker.local.Calls.perform;
+import static dev.skein.worker.local.BlockingCalls.perform;
 
 import com.google.protobuf.Empty;
 import dev.skein.host.cgroup.TaskUsage;
@@ -27,7 +27,7 @@ import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.PathStat;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
@@ -61,20 +61,20 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
   private ContainerInfo running(String ref) throws InterruptedException {
     var container = containers.find(ref);
     if (!container.getState().getRunning()) {
-      throw Calls.conflict("container " + container.getId() + " is not running");
+      throw BlockingCalls.conflict("container " + container.getId() + " is not running");
     }
     return container;
   }
 
-  private void change(StreamObserver<Empty> caller, String ref, OneOffs.Change change) {
+  private void change(StreamObserver<Empty> caller, String ref, OneOffContainers.Change change) {
     perform(caller, () -> change(ref, change));
   }
 
-  private void change(String ref, OneOffs.Change change)
+  private void change(String ref, OneOffContainers.Change change)
       throws IOException, RuntimeRejection, InterruptedException {
     var id = containers.find(ref).getId();
     if (!ContainerAccess.isOneOff(id)) {
-      throw Calls.conflict(
+      throw BlockingCalls.conflict(
           "container " + ref + " belongs to a service: update the service instead");
     }
     containers.oneOffs().change(id, change);
@@ -82,13 +82,13 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void list(Empty request, StreamObserver<ContainerList> caller) {
-    Calls.answer(
+    BlockingCalls.answer(
         caller, () -> ContainerList.newBuilder().addAllContainers(containers.all()).build());
   }
 
   @Override
   public void inspect(ContainerRef request, StreamObserver<ContainerInfo> caller) {
-    Calls.answer(caller, () -> withPaths(containers.find(request.getRef())));
+    BlockingCalls.answer(caller, () -> withPaths(containers.find(request.getRef())));
   }
 
   private ContainerInfo withPaths(ContainerInfo container) {
@@ -173,7 +173,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   private static ContainerInfo removable(ContainerInfo container, ContainerRemoval request) {
     if (container.getState().getRunning() && !request.getForce()) {
-      throw Calls.conflict(
+      throw BlockingCalls.conflict(
           "cannot remove container \"%s\": container is running: stop it first, or force the removal"
               .formatted(container.getName()));
     }
@@ -229,33 +229,33 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void top(ContainerRef request, StreamObserver<ContainerProcesses> caller) {
-    Calls.answer(
+    BlockingCalls.answer(
         caller,
         () ->
-            ContainerMeters.processes(
+            ContainerStatsReader.processes(
                 runtime.access().processes(running(request.getRef()).getId())));
   }
 
   @Override
   public void stats(ContainerRef request, StreamObserver<ContainerStats> caller) {
-    Calls.answer(
+    BlockingCalls.answer(
         caller,
         () -> {
           var container = containers.find(request.getRef());
           var usage =
               container.getState().getRunning() ? runtime.usage(container.getId()) : TaskUsage.NONE;
-          return ContainerMeters.stats(container, usage, clock.instant());
+          return ContainerStatsReader.stats(container, usage, clock.instant());
         });
   }
 
   @Override
   public void await(ContainerWait request, StreamObserver<ContainerState> caller) {
-    Calls.stream(
+    BlockingCalls.stream(
         caller,
         sink -> waitFor(containers.find(request.getRef()).getId(), request.getCondition(), sink));
   }
 
-  private void waitFor(String id, String condition, Calls.Sink<ContainerState> sink)
+  private void waitFor(String id, String condition, BlockingCalls.Sink<ContainerState> sink)
       throws InterruptedException {
     RunOptions.require(
         Set.of("not-running", "next-exit", "removed").contains(condition),
@@ -282,7 +282,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void logs(LogsRequest request, StreamObserver<LogsResponse> caller) {
-    Calls.stream(
+    BlockingCalls.stream(
         caller,
         sink -> {
           if (runtime.access().find(request.getRef()).isEmpty()) {
@@ -300,17 +300,17 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void events(EventsRequest request, StreamObserver<Event> caller) {
-    Calls.stream(caller, sink -> containers.events().stream(request, sink));
+    BlockingCalls.stream(caller, sink -> containers.events().stream(request, sink));
   }
 
   @Override
   public void statPath(ContainerPath request, StreamObserver<PathStat> caller) {
-    Calls.answer(caller, () -> copies.stat(request));
+    BlockingCalls.answer(caller, () -> copies.stat(request));
   }
 
   @Override
   public void copyOut(ContainerPath request, StreamObserver<ArchivePart> caller) {
-    Calls.stream(caller, sink -> copies.copyOut(request, sink));
+    BlockingCalls.stream(caller, sink -> copies.copyOut(request, sink));
   }
 
   @Override
@@ -320,7 +320,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void listNetworks(Empty request, StreamObserver<NetworkUpdate> caller) {
-    Calls.answer(caller, () -> containers.bridges().withMembers(containers.all()));
+    BlockingCalls.answer(caller, () -> containers.bridges().withMembers(containers.all()));
   }
 
   @Override

@@ -7,7 +7,7 @@ import dev.skein.host.archive.Unpacker;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.TerminalSize;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.volume.store.VolumeFileAccess;
 import java.io.IOException;
 import java.io.InputStream;
@@ -17,7 +17,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /// The node's end of `skein cp`: a session whose input or output is a tar archive.
-final class CopySession extends InputStream implements Session {
+final class CopySession extends InputStream implements ProcessSession {
   /// A client may pass on the output of a slow program.
   private static final int SILENT_MINUTES_MAX = 10;
 
@@ -36,7 +36,7 @@ final class CopySession extends InputStream implements Session {
   }
 
   @Override
-  public int carry(Calls.Sink<ExecOutput> sink) throws Exception {
+  public int carry(BlockingCalls.Sink<ExecOutput> sink) throws Exception {
     if (request.getTask().isEmpty()) {
       new VolumeFileAccess(containers.runtime().volumes()).run(request, tree -> copy(tree, sink));
     } else {
@@ -45,7 +45,7 @@ final class CopySession extends InputStream implements Session {
     return 0;
   }
 
-  private void copy(ConfinedTree tree, Calls.Sink<ExecOutput> sink) throws IOException {
+  private void copy(ConfinedTree tree, BlockingCalls.Sink<ExecOutput> sink) throws IOException {
     var path = request.getPath();
     if (request.getInward()) {
       new Unpacker(tree, path, null, true).copy(this, request.getSourceName());

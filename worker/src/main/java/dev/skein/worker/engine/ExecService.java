@@ -9,7 +9,7 @@ import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.ExecRun;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskRuntime;
 import io.grpc.Channel;
@@ -38,7 +38,7 @@ final class ExecService extends ExecGrpc.ExecImplBase {
   private final Collection<TaskRuntime> runtimes;
   private final InstantSource clock;
   private final Semaphore room = new Semaphore(SESSIONS_MAX);
-  private final Map<String, Session> sessions = new ConcurrentHashMap<>();
+  private final Map<String, ProcessSession> sessions = new ConcurrentHashMap<>();
 
   ExecService(NodeContainers containers, Collection<TaskRuntime> runtimes, InstantSource clock) {
     this.clock = clock;
@@ -48,15 +48,15 @@ final class ExecService extends ExecGrpc.ExecImplBase {
 
   @Override
   public void run(ExecRun request, StreamObserver<ExecOutput> caller) {
-    Calls.stream(caller, sink -> execute(request, sink));
+    BlockingCalls.stream(caller, sink -> execute(request, sink));
   }
 
   @Override
   public void send(ExecInput input, StreamObserver<Empty> caller) {
-    Calls.perform(caller, () -> deliver(input));
+    BlockingCalls.perform(caller, () -> deliver(input));
   }
 
-  private void execute(ExecRun run, Calls.Sink<ExecOutput> sink) throws Exception {
+  private void execute(ExecRun run, BlockingCalls.Sink<ExecOutput> sink) throws Exception {
     if (!room.tryAcquire()) {
       throw new IOException("this node runs " + SESSIONS_MAX + " commands already, its limit");
     }
@@ -77,7 +77,8 @@ final class ExecService extends ExecGrpc.ExecImplBase {
     sink.send(ExecOutput.newBuilder().setExitCode(code).build());
   }
 
-  private Session open(ExecRun run) throws IOException, RuntimeRejection, InterruptedException {
+  private ProcessSession open(ExecRun run)
+      throws IOException, RuntimeRejection, InterruptedException {
     if (run.hasAttach()) {
       return new AttachSession(containers, run);
     }
@@ -104,7 +105,7 @@ final class ExecService extends ExecGrpc.ExecImplBase {
   private void deliver(ExecInput input) throws Exception {
     var session = sessions.get(input.getId());
     if (session == null) {
-      throw Calls.conflict("the command does not run");
+      throw BlockingCalls.conflict("the command does not run");
     } else if (input.hasSize()) {
       session.resize(input.getSize());
     } else if (input.getStdin().isEmpty()) {
@@ -121,7 +122,7 @@ final class ExecService extends ExecGrpc.ExecImplBase {
   }
 
   /// The node's end of a command that comes through the leader.
-  private final class Relay implements Calls.Sink<ExecOutput> {
+  private final class Relay implements BlockingCalls.Sink<ExecOutput> {
     private final BlockingClientCall<ExecOutput, ExecInput> call;
 
     Relay(Channel leader) {
@@ -157,7 +158,8 @@ final class ExecService extends ExecGrpc.ExecImplBase {
         if (input.hasRun()) {
           send(
               ExecOutput.newBuilder()
-                  .setFailure(requireNonNullElse(Calls.status(e).getDescription(), "interrupted"))
+                  .setFailure(
+                      requireNonNullElse(BlockingCalls.status(e).getDescription(), "interrupted"))
                   .build());
         }
       }

@@ -6,8 +6,8 @@ import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.worker.agent.health.HealthWatch;
 import dev.skein.worker.agent.task.WorkerTask;
-import dev.skein.worker.local.Calls;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.local.BlockingCalls;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
@@ -41,7 +41,7 @@ final class NodeContainers implements ContainerAccess.Listener {
   private final Function<String, @Nullable WorkerTask> tasks;
   private final ContainerEvents events;
   private final BridgeNetworks bridges;
-  private final OneOffs oneOffs;
+  private final OneOffContainers oneOffs;
   private final OneOffRuns runs;
   private final HealthWatch healthWatch;
   private final Instant begun;
@@ -67,7 +67,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     events = new ContainerEvents(clock);
     bridges = new BridgeNetworks(directory.resolve("networks"));
     var joined = new OneOffNetworks(networks, bridges, networks.node());
-    oneOffs = new OneOffs(directory, runtime, joined, events);
+    oneOffs = new OneOffContainers(directory, runtime, joined, events);
     runs = new OneOffRuns(oneOffs, runtime, joined, events);
     healthWatch = new HealthWatch(runtime, clock, runs::isClosed);
   }
@@ -110,7 +110,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     return events;
   }
 
-  OneOffs oneOffs() throws InterruptedException {
+  OneOffContainers oneOffs() throws InterruptedException {
     adopted.await();
     return oneOffs;
   }
@@ -147,7 +147,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     var found =
         named.isEmpty() ? all.stream().filter(c -> c.getId().startsWith(ref)).toList() : named;
     if (found.isEmpty() || ref.isEmpty()) {
-      throw Calls.notFound("No such container: " + ref);
+      throw BlockingCalls.notFound("No such container: " + ref);
     }
     RunOptions.require(
         found.size() == 1, ref + " matches " + found.size() + " containers: give the whole id");
@@ -217,7 +217,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     }
   }
 
-  private void ended(ContainerInfo started, Exit exit, Instant since) {
+  private void ended(ContainerInfo started, ExitStatus exit, Instant since) {
     // It may have been renamed.
     var container = oneOffs.find(started.getId()).orElse(started);
     var details = Map.of("exitCode", Integer.toString(exit.code()));

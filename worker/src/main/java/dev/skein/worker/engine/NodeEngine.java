@@ -89,7 +89,7 @@ public final class NodeEngine {
   public static void noteShutdown(Path directory, Set<String> stopped) {
     stopped.stream()
         .filter(ContainerAccess::isOneOff)
-        .forEach(id -> OneOffs.noteShutdown(directory, id));
+        .forEach(id -> OneOffContainers.noteShutdown(directory, id));
   }
 
   /// Restarts no container any more. Containers keep running.

@@ -12,7 +12,7 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.proto.v1.SandboxRecord.Link;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.StartResources;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// Puts one-off containers into their networks. Thread-safe for different containers.
 record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNetworks node) {
   /// @param network null for the node's own
-  record Joined(NetworkSettings settings, Provisions.@Nullable Network network) {}
+  record Joined(NetworkSettings settings, StartResources.@Nullable Network network) {}
 
   /// A container's addresses.
   ///
@@ -71,7 +71,7 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
         ContainerEndpoints.addressed(wanted, given.all, attached, overlays::name),
         namespace == null
             ? null
-            : new Provisions.Network(namespace, attached.nameServers(), attached.addresses()));
+            : new StartResources.Network(namespace, attached.nameServers(), attached.addresses()));
   }
 
   /// Changes the networks of a container that has joined them, and its names in bridge networks.

@@ -5,8 +5,8 @@ import static dev.skein.worker.engine.RunOptions.require;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerState;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import java.io.IOException;
@@ -30,7 +30,7 @@ final class OneOffRuns {
 
   private static final Duration RETRY = Duration.ofSeconds(1);
 
-  private final OneOffs oneOffs;
+  private final OneOffContainers oneOffs;
   private final ContainerRuntime runtime;
   private final OneOffNetworks networks;
   private final ContainerEvents events;
@@ -49,7 +49,10 @@ final class OneOffRuns {
   private volatile boolean closed;
 
   OneOffRuns(
-      OneOffs oneOffs, ContainerRuntime runtime, OneOffNetworks networks, ContainerEvents events) {
+      OneOffContainers oneOffs,
+      ContainerRuntime runtime,
+      OneOffNetworks networks,
+      ContainerEvents events) {
     this.oneOffs = oneOffs;
     this.runtime = runtime;
     this.networks = networks;
@@ -60,7 +63,7 @@ final class OneOffRuns {
     return ContainerInfos.state(runtime.access().find(id).orElse(null));
   }
 
-  /// An [OneOffs.Change] that starts a container unless it runs.
+  /// An [OneOffContainers.Change] that starts a container unless it runs.
   void start(ContainerInfo container) throws IOException, RuntimeRejection, InterruptedException {
     var id = container.getId();
     if (state(id).getRunning()) {
@@ -105,7 +108,7 @@ final class OneOffRuns {
           .start(
               task,
               record.getImage(),
-              Provisions.of(joined.network()),
+              StartResources.of(joined.network()),
               record.getHostConfig().getConsoleSizeList());
     } catch (IOException | RuntimeRejection | RuntimeException e) {
       // Attached and waiting clients must not wait for a start.
@@ -132,13 +135,13 @@ final class OneOffRuns {
         id,
         container -> {
           var record = oneOffs.record(id);
-          if (networks.overlays().isOutsideSwarm() && OneOffs.holdsNetworks(record)) {
+          if (networks.overlays().isOutsideSwarm() && OneOffContainers.holdsNetworks(record)) {
             var rest = networks.withoutOverlays(record);
             if (!rest.equals(record.getNetworkSettings())) {
               oneOffs.reconnect(id, rest);
             }
           }
-          if (!OneOffs.holdsNetworks(record)
+          if (!OneOffContainers.holdsNetworks(record)
               && RestartPolicies.isAlways(record.getHostConfig())
               && runtime.access().find(id).isPresent()) {
             restartLater(record, Duration.ZERO);
@@ -153,7 +156,7 @@ final class OneOffRuns {
     change(id, this::settle);
   }
 
-  private void change(String id, OneOffs.Change change) {
+  private void change(String id, OneOffContainers.Change change) {
     try {
       oneOffs.change(id, change);
     } catch (NoSuchFileException e) {
@@ -189,7 +192,7 @@ final class OneOffRuns {
     var id = container.getId();
     var record = oneOffs.record(id);
     var state = state(id);
-    if (state.getRunning() || !OneOffs.holdsNetworks(record)) {
+    if (state.getRunning() || !OneOffContainers.holdsNetworks(record)) {
       return;
     }
     var due =
@@ -209,7 +212,7 @@ final class OneOffRuns {
   /// @param run how long the container ran
   private void restartLater(ContainerInfo record, Duration run) throws IOException {
     var id = record.getId();
-    oneOffs.save(OneOffs.restarting(record));
+    oneOffs.save(OneOffContainers.restarting(record));
     var delay = RestartPolicies.delay(delays.getOrDefault(id, Duration.ZERO), run);
     delays.put(id, delay);
     restarts.put(
@@ -296,7 +299,7 @@ final class OneOffRuns {
     }
     try {
       if (RestartPolicies.isSet(container.getHostConfig()) && !stopped.contains(id)) {
-        oneOffs.save(OneOffs.restarting(oneOffs.record(id)));
+        oneOffs.save(OneOffContainers.restarting(oneOffs.record(id)));
       }
     } finally {
       runtime.stop(id, null, run.spec().stopGrace()).join();

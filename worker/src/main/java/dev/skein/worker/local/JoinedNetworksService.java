@@ -16,6 +16,6 @@ public final class JoinedNetworksService extends JoinedNetworksGrpc.JoinedNetwor
 
   @Override
   public void list(JoinedNetworksRequest request, StreamObserver<NetworkUpdate> caller) {
-    Calls.answer(caller, () -> networks.table().whole());
+    BlockingCalls.answer(caller, () -> networks.table().whole());
   }
 }

@@ -18,6 +18,6 @@ public final class NetworkDoctorService extends NetworkDoctorGrpc.NetworkDoctorI
 
   @Override
   public void diagnose(DiagnoseRequest request, StreamObserver<Diagnosis> caller) {
-    Calls.answer(caller, networks::diagnose);
+    BlockingCalls.answer(caller, networks::diagnose);
   }
 }

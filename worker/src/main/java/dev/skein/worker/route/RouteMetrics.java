@@ -1,6 +1,6 @@
 package dev.skein.worker.route;
 
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.MeshService;
@@ -71,7 +71,7 @@ public final class RouteMetrics {
       metrics.histogram(
           "skein_route_latency_seconds",
           "Time until a replica began its answer.",
-          Latency.of(of.getLatencyBucketsList(), of.getLatencyNanos()),
+          LatencyHistogram.of(of.getLatencyBucketsList(), of.getLatencyNanos()),
           labels);
     }
   }

@@ -49,10 +49,11 @@ public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
 
   /// The mounts that replace those of Docker's socket. If there are any, waits until the daemon
   /// listens.
-  public List<Provisions.Bind> binds(ContainerSpec spec) {
+  public List<StartResources.Bind> binds(ContainerSpec spec) {
     return spec.getMountsList().stream()
         .filter(mount -> isAt(mount.getSource()) && standsInFor(Path.of(mount.getSource())))
-        .map(mount -> new Provisions.Bind(socket.join(), mount.getTarget(), mount.getReadOnly()))
+        .map(
+            mount -> new StartResources.Bind(socket.join(), mount.getTarget(), mount.getReadOnly()))
         .toList();
   }
 

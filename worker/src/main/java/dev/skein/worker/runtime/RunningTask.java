@@ -17,10 +17,11 @@ public record RunningTask(
     TaskSpec spec,
     long pid,
     Instant startedAt,
-    CompletableFuture<Exit> exit,
+    CompletableFuture<ExitStatus> exit,
     @Nullable VmStatus vm) {
   /// A process or container.
-  public RunningTask(TaskSpec spec, long pid, Instant startedAt, CompletableFuture<Exit> exit) {
+  public RunningTask(
+      TaskSpec spec, long pid, Instant startedAt, CompletableFuture<ExitStatus> exit) {
     this(spec, pid, startedAt, exit, null);
   }
 

@@ -1,6 +1,5 @@
 package dev.skein.worker.runtime;
 
-import dev.skein.host.cgroup.Containment;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
@@ -27,7 +26,7 @@ public abstract class StartedTask {
   protected final TaskDirectory directory;
   protected final TaskLog log;
   protected final TaskServices services;
-  protected final CompletableFuture<Exit> exit = new CompletableFuture<>();
+  protected final CompletableFuture<ExitStatus> exit = new CompletableFuture<>();
   private final RunningTask shared;
   private Freezer.@Nullable Freeze freeze;
 
@@ -115,7 +114,7 @@ public abstract class StartedTask {
   /// Sends the signal, waits for the grace period, then kills the task and waits for its end.
   ///
   /// @throws IOException if it survives being killed for [TaskRuntime#KILL_TIMEOUT]
-  Exit stop(Signal signal, Duration grace) throws IOException, InterruptedException {
+  ExitStatus stop(Signal signal, Duration grace) throws IOException, InterruptedException {
     thaw();
     signal(signal);
     try {
@@ -148,7 +147,8 @@ public abstract class StartedTask {
               + " space free on the daemon's disk.");
     }
     if (runs() && services.containment().oomKilled(id())) {
-      warnings.add(Exit.OUT_OF_MEMORY + ". Raise the memory limit, or free memory on the node.");
+      warnings.add(
+          ExitStatus.OUT_OF_MEMORY + ". Raise the memory limit, or free memory on the node.");
     }
     return warnings;
   }

@@ -1,6 +1,5 @@
 package dev.skein.worker.runtime;
 
-import dev.skein.host.cgroup.Containment;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.ProcFs;
@@ -78,8 +77,9 @@ public abstract class SupervisingRuntime<T extends StartedTask> implements TaskR
   }
 
   @Override
-  public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
-    var stopped = new CompletableFuture<Exit>();
+  public CompletableFuture<ExitStatus> stop(
+      String taskId, @Nullable Signal signal, Duration grace) {
+    var stopped = new CompletableFuture<ExitStatus>();
     Runnable stop =
         () -> {
           try {

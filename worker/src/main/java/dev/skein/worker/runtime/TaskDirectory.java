@@ -3,7 +3,7 @@ package dev.skein.worker.runtime;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.host.file.SetAside;
+import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcessId;
 import dev.skein.model.AtomicFile;
 import dev.skein.worker.runtime.log.LogStream;
@@ -129,7 +129,7 @@ public record TaskDirectory(Path path) {
   /// Restores missing directories and sets aside anything else in their place, to limit the damage.
   public void mend() throws IOException {
     for (var directory : List.of(path, log(), times(), work())) {
-      SetAside.unlessDirectory(directory);
+      Quarantine.unlessDirectory(directory);
     }
   }
 
@@ -185,7 +185,7 @@ public record TaskDirectory(Path path) {
     try {
       var _ = exitCode();
     } catch (IOException e) {
-      SetAside.move(exit(), String.valueOf(e.getMessage()));
+      Quarantine.move(exit(), String.valueOf(e.getMessage()));
       file(exit(), RUNNING.getBytes(StandardCharsets.US_ASCII));
     }
   }

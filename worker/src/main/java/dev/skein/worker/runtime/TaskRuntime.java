@@ -53,7 +53,7 @@ public interface TaskRuntime extends AutoCloseable {
   interface Prepared {
     /// Returns when the task's first process is about to execute the command. If that fails, the
     /// task ends at once with code 126 or 127, and its log says why.
-    RunningTask start(Provisions given) throws RuntimeRejection, IOException;
+    RunningTask start(StartResources given) throws RuntimeRejection, IOException;
   }
 
   /// Takes over every task that an earlier runtime on this directory started, running or ended, by
@@ -76,14 +76,14 @@ public interface TaskRuntime extends AutoCloseable {
   /// Sends `signal` to the main process, or [TaskSpec#stopSignal] when it is null, and kills the
   /// rest of the task after `grace`. Completes with the exit when the whole process tree has ended,
   /// or exceptionally when a process survives SIGKILL for [#KILL_TIMEOUT].
-  CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace);
+  CompletableFuture<ExitStatus> stop(String taskId, @Nullable Signal signal, Duration grace);
 
   /// Runs a command beside a task's main process, with the task's user, directory, environment and
   /// limits. Blocks until the command has ended or `timeout` is over, then kills every process that
   /// the command started.
   ///
   /// Throws [NoSuchFileException] for a task that does not run.
-  default Execution exec(String taskId, List<String> command, Duration timeout)
+  default CommandResult exec(String taskId, List<String> command, Duration timeout)
       throws RuntimeRejection, IOException, InterruptedException {
     throw new RuntimeRejection(kind().plural() + " can't run commands");
   }

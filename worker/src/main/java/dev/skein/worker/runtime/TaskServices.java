@@ -1,12 +1,12 @@
 package dev.skein.worker.runtime;
 
 import dev.skein.host.cgroup.Containment;
-import dev.skein.host.file.SetAside;
+import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessWatcher;
 import dev.skein.proto.v1.DriverConfig;
-import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogPolicy;
+import dev.skein.worker.runtime.log.LogRotator;
 import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -29,7 +29,7 @@ public record TaskServices(
     String bootId,
     Containment containment,
     ProcessWatcher watcher,
-    LogKeeper logs,
+    LogRotator logs,
     InstantSource clock,
     AtomicBoolean closed) {
 
@@ -49,7 +49,7 @@ public record TaskServices(
           bootId,
           containment,
           watcher,
-          new LogKeeper(logs, clock),
+          new LogRotator(logs, clock),
           clock,
           new AtomicBoolean());
     } catch (IOException | RuntimeException e) {
@@ -66,7 +66,7 @@ public record TaskServices(
   public List<TaskDirectory> directories() throws IOException {
     try (var entries = Files.list(tasksDirectory)) {
       return entries
-          .filter(path -> !path.toString().endsWith(SetAside.SUFFIX))
+          .filter(path -> !path.toString().endsWith(Quarantine.SUFFIX))
           .map(TaskDirectory::new)
           .toList();
     } catch (UncheckedIOException e) {

@@ -94,7 +94,7 @@ public record TaskSpec(
   }
 
   /// This task as it starts.
-  public TaskSpec with(Provisions given) {
+  public TaskSpec with(StartResources given) {
     var all = new LinkedHashMap<>(env);
     all.putAll(given.env());
     return new TaskSpec(

@@ -5,8 +5,8 @@ import dev.skein.model.RuntimeKind.FileArrival;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.process.UserAccount;
 import java.io.IOException;
@@ -38,7 +38,7 @@ public final class TaskFiles {
   // By task id.
   private final Map<String, Delivery> deliveries = new ConcurrentHashMap<>();
 
-  private record Delivery(List<FileReference> references, FileContents contents) {}
+  private record Delivery(List<FileReference> references, RenderedFiles contents) {}
 
   public TaskFiles(MemoryDirectories directories) {
     this.directories = directories;
@@ -59,14 +59,14 @@ public final class TaskFiles {
       var own = new HashMap<String, Config>();
       references.forEach(reference -> own.computeIfAbsent(reference.id(), arrived::get));
       deliveries.putIfAbsent(
-          task.getTask().getId(), new Delivery(references, new FileContents(task, own)));
+          task.getTask().getId(), new Delivery(references, new RenderedFiles(task, own)));
     }
   }
 
   /// Writes the files of a task that is about to start.
   ///
   /// @return the provisions with the mounts or variables that lead to the files
-  public Provisions provide(TaskSpec spec, FileArrival arrival, Provisions given)
+  public StartResources provide(TaskSpec spec, FileArrival arrival, StartResources given)
       throws RuntimeRejection, IOException {
     var delivery = deliveries.remove(spec.id());
     if (delivery == null) {
@@ -98,8 +98,9 @@ public final class TaskFiles {
   }
 
   /// The directory stays closed, so the modes count only inside the container.
-  private static List<Provisions.Bind> binds(Map<Path, FileReference> files) throws IOException {
-    var binds = new ArrayList<Provisions.Bind>();
+  private static List<StartResources.Bind> binds(Map<Path, FileReference> files)
+      throws IOException {
+    var binds = new ArrayList<StartResources.Bind>();
     for (var file : files.entrySet()) {
       var reference = file.getValue();
       grant(
@@ -107,7 +108,7 @@ public final class TaskFiles {
           number(reference.file().getUid()),
           number(reference.file().getGid()),
           reference.mode());
-      binds.add(new Provisions.Bind(file.getKey(), reference.inContainer().toString(), true));
+      binds.add(new StartResources.Bind(file.getKey(), reference.inContainer().toString(), true));
     }
     return binds;
   }

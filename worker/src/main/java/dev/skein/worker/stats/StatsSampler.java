@@ -32,20 +32,20 @@ public final class StatsSampler {
   private static final double NANOS_PER_SECOND = 1e9;
 
   private final LongSupplier nanoTime;
-  private final Supplier<MachineCounters> counters;
+  private final Supplier<HostCounters> counters;
   private final TrafficSampler traffic = new TrafficSampler();
   private Map<String, TaskUsage> tasks = new HashMap<>();
-  private MachineCounters machine;
+  private HostCounters machine;
   private long takenAt;
   private long costNanos;
 
   /// @param nanoTime a monotonic clock in nanoseconds
   public StatsSampler(LongSupplier nanoTime) {
-    this(nanoTime, MachineCounters::read);
+    this(nanoTime, HostCounters::read);
   }
 
   /// @param counters returns the machine's current counters
-  StatsSampler(LongSupplier nanoTime, Supplier<MachineCounters> counters) {
+  StatsSampler(LongSupplier nanoTime, Supplier<HostCounters> counters) {
     this.nanoTime = nanoTime;
     this.counters = counters;
     machine = counters.get();

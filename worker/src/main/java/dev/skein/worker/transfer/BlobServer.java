@@ -45,7 +45,7 @@ final class BlobServer implements AutoCloseable {
   private static final Duration IDLE_LIMIT = Duration.ofMinutes(1);
 
   /// What one connection may read.
-  interface Shelf {
+  interface ReadableBlobs {
     /// The blob from the request's offset on. The message of a failure goes to the other node.
     InputStream open(BlobRequest request) throws IOException;
 
@@ -54,7 +54,7 @@ final class BlobServer implements AutoCloseable {
   }
 
   private final TransferConfig config;
-  private final Function<String, Shelf> shelves;
+  private final Function<String, ReadableBlobs> shelves;
   private final LongAdder sent;
   private final ServerSocket listener;
   private final Semaphore senders = new Semaphore(SENDERS_MAX, true);
@@ -68,7 +68,7 @@ final class BlobServer implements AutoCloseable {
   ///
   /// @param shelves makes one for each connection, from the id of the node at its other end
   /// @param sent counts the bytes of blobs
-  BlobServer(TransferConfig config, Function<String, Shelf> shelves, LongAdder sent)
+  BlobServer(TransferConfig config, Function<String, ReadableBlobs> shelves, LongAdder sent)
       throws IOException {
     this.config = config;
     this.shelves = shelves;
@@ -166,7 +166,7 @@ final class BlobServer implements AutoCloseable {
       frame = new byte[(int) Math.min(FRAME_BYTES, share)];
     }
 
-    void serve(DataInputStream in, Shelf shelf) throws IOException, InterruptedException {
+    void serve(DataInputStream in, ReadableBlobs shelf) throws IOException, InterruptedException {
       while (true) {
         gotOn();
         var length = in.readInt();
@@ -188,7 +188,8 @@ final class BlobServer implements AutoCloseable {
       deadlines.replace(socket, now() + IDLE_LIMIT.toNanos());
     }
 
-    private void answer(BlobRequest request, Shelf shelf) throws IOException, InterruptedException {
+    private void answer(BlobRequest request, ReadableBlobs shelf)
+        throws IOException, InterruptedException {
       try (var blob = shelf.open(request)) {
         var left = request.getSize() - request.getOffset();
         if (left < frame.length) {

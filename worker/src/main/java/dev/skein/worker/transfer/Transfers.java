@@ -269,7 +269,7 @@ public final class Transfers implements AutoCloseable {
   }
 
   /// What the node at the other end of one connection may read.
-  private final class Receiver implements BlobServer.Shelf {
+  private final class Receiver implements BlobServer.ReadableBlobs {
     private final String nodeId;
     private List<String> granted = List.of();
     private String grantedRepository = "";

@@ -9,8 +9,8 @@ import dev.skein.proto.v1.VmSpec;
 import dev.skein.proto.v1.VmStatus;
 import dev.skein.proto.v1.VmSupport;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.VmImages;
 import dev.skein.worker.runtime.process.ProcessRuntime;
@@ -102,7 +102,7 @@ final class PreparedVm {
   /// Starts QEMU with a paused guest. The files must stay open until its monitor answers.
   ///
   /// @param seed cloud-init's disk, or empty
-  RunningVm launch(ProcessRuntime processes, Provisions given, DiskFiles files, byte[] seed)
+  RunningVm launch(ProcessRuntime processes, StartResources given, DiskFiles files, byte[] seed)
       throws IOException, RuntimeRejection {
     var hardware = hardware();
     var command = new QemuCommand(spec.id(), hardware, node.getAccelerator());
@@ -127,7 +127,7 @@ final class PreparedVm {
     status.setHardware(
         hardware.toBuilder().clearSshKeys().clearUserData().clearPciDevices().clearArguments());
     var note =
-        new VmDirectory.Note(
+        new VmDirectory.StateFile(
             directory.claimUser(),
             Base64.getEncoder().encodeToString(status.build().toByteArray()),
             files.drives().stream().map(DiskFiles.Drive::disk).toList());
@@ -156,7 +156,7 @@ final class PreparedVm {
         processes
             .fetch(spec.id(), List.of(), _ -> {})
             .prepare(qemu)
-            .start(new Provisions(Map.of(), given.metadata(), given.network(), List.of()));
+            .start(new StartResources(Map.of(), given.metadata(), given.network(), List.of()));
     return new RunningVm(directory, note, process, processes);
   }
 

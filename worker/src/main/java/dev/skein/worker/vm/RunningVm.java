@@ -4,7 +4,7 @@ import com.google.gson.JsonElement;
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.VmStatus;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.UserCommand;
@@ -62,11 +62,11 @@ public final class RunningVm {
   static final String PRECONFIG = "--preconfig";
 
   private final VmDirectory directory;
-  private final VmDirectory.Note note;
+  private final VmDirectory.StateFile note;
   private final VmStatus status;
   private final RunningTask process;
   private final ProcessRuntime processes;
-  private final CompletableFuture<Exit> exit = new CompletableFuture<>();
+  private final CompletableFuture<ExitStatus> exit = new CompletableFuture<>();
   private final Object connecting = new Object();
   private volatile @Nullable Qmp qmp;
   private volatile @Nullable GuestAccess guest;
@@ -78,7 +78,10 @@ public final class RunningVm {
   private volatile String verdict = "";
 
   RunningVm(
-      VmDirectory directory, VmDirectory.Note note, RunningTask process, ProcessRuntime processes)
+      VmDirectory directory,
+      VmDirectory.StateFile note,
+      RunningTask process,
+      ProcessRuntime processes)
       throws IOException {
     this.directory = directory;
     this.note = note;
@@ -93,7 +96,7 @@ public final class RunningVm {
     try {
       return new RunningVm(directory, directory.read(), process, processes);
     } catch (IOException e) {
-      var unknown = new VmDirectory.Note(0, "", List.of());
+      var unknown = new VmDirectory.StateFile(0, "", List.of());
       var machine = new RunningVm(directory, unknown, process, processes);
       machine.quit("the machine can't be taken over: " + e.getMessage());
       return machine;
@@ -331,7 +334,7 @@ public final class RunningVm {
   }
 
   /// Presses the power button until the grace period is over, then ends QEMU.
-  CompletableFuture<Exit> stop(Duration grace) {
+  CompletableFuture<ExitStatus> stop(Duration grace) {
     // The signal does nothing. This stop thaws a frozen QEMU, and kills one that does not quit.
     var killed = processes.stop(id(), Signal.CONT, grace.plus(QUIT_LIMIT));
     var over = process.exit().thenApply(_ -> false);
@@ -370,7 +373,7 @@ public final class RunningVm {
 
   /// Reports the end of QEMU as the task's, after the clean-up.
   void onEnd(Runnable cleanUp) {
-    Consumer<Exit> ended =
+    Consumer<ExitStatus> ended =
         end -> {
           close();
           var explained = explain(end);
@@ -383,7 +386,7 @@ public final class RunningVm {
     var _ = process.exit().thenAcceptAsync(ended, Thread.ofVirtual().name("machine-exit")::start);
   }
 
-  private Exit explain(Exit end) {
+  private ExitStatus explain(ExitStatus end) {
     var said = "";
     try {
       said = VmExit.lastWords(processes.directory(id()));

@@ -17,7 +17,7 @@ import java.util.Objects;
 ///
 /// | path | holds |
 /// |---|---|
-/// | `machine` | its [Note] |
+/// | `machine` | its [StateFile] |
 /// | `jail.sh`, `root/` | the script that confines QEMU, and the mount point of QEMU's root |
 /// | `run/` | QEMU's sockets |
 /// | `layers/` | the disks' files that end with the task |
@@ -39,7 +39,7 @@ record VmDirectory(Path path) {
   /// What the next daemon must know of a started machine.
   ///
   /// @param status a [VmStatus] in Base64
-  record Note(int uid, String status, List<VmDisk> disks) {}
+  record StateFile(int uid, String status, List<VmDisk> disks) {}
 
   Path run() {
     return path.resolve("run");
@@ -103,13 +103,13 @@ record VmDirectory(Path path) {
     Files.setAttribute(run(), "unix:uid", 0);
   }
 
-  void write(Note note) throws IOException {
+  void write(StateFile note) throws IOException {
     CheckedFile.write(path.resolve("machine"), new Gson().toJson(note).getBytes(UTF_8), false);
   }
 
-  Note read() throws IOException {
+  StateFile read() throws IOException {
     return new Gson()
-        .fromJson(new String(CheckedFile.read(path.resolve("machine")), UTF_8), Note.class);
+        .fromJson(new String(CheckedFile.read(path.resolve("machine")), UTF_8), StateFile.class);
   }
 
   /// Removes what only a running machine needs.

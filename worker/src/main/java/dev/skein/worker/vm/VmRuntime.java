@@ -1,6 +1,6 @@
 package dev.skein.worker.vm;
 
-import dev.skein.host.cgroup.Feature;
+import dev.skein.host.cgroup.CgroupFeature;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.file.FileTree;
@@ -11,12 +11,12 @@ import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.VmSupport;
-import dev.skein.worker.runtime.Execution;
-import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.CommandResult;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.UserCommand;
@@ -69,7 +69,7 @@ public final class VmRuntime implements TaskRuntime {
   /// @param bytes the sizes of the disks, by [VmDisk#node]
   /// @param seed see [RunningVm#seed]
   @SuppressWarnings("ArrayRecordComponent")
-  public record Arrival(Path volumes, Map<String, Long> bytes, byte[] seed) {}
+  public record IncomingVm(Path volumes, Map<String, Long> bytes, byte[] seed) {}
 
   /// Starts nothing; call [#adopt] next.
   ///
@@ -129,8 +129,8 @@ public final class VmRuntime implements TaskRuntime {
       var support = support(false);
       var features =
           support.getUefi()
-              ? List.<Feature>of()
-              : List.of(new Feature("UEFI", false, "install the package ovmf"));
+              ? List.<CgroupFeature>of()
+              : List.of(new CgroupFeature("UEFI", false, "install the package ovmf"));
       return new RuntimeDescription("", features, support);
     } catch (IOException e) {
       return new RuntimeDescription(String.valueOf(e.getMessage()), List.of());
@@ -138,18 +138,18 @@ public final class VmRuntime implements TaskRuntime {
   }
 
   @Override
-  public FetchedMachine fetch(String taskId, List<String> names, Consumer<String> progress)
+  public FetchedVm fetch(String taskId, List<String> names, Consumer<String> progress)
       throws IOException {
     var node = support(true);
-    return new FetchedMachine(images.fetch(taskId, names.getFirst(), progress), node);
+    return new FetchedVm(images.fetch(taskId, names.getFirst(), progress), node);
   }
 
   /// A machine whose image is here.
-  public final class FetchedMachine implements Fetched {
+  public final class FetchedVm implements Fetched {
     private final VmImages.Image image;
     private final VmSupport node;
 
-    private FetchedMachine(VmImages.Image image, VmSupport node) {
+    private FetchedVm(VmImages.Image image, VmSupport node) {
       this.image = image;
       this.node = node;
     }
@@ -175,7 +175,7 @@ public final class VmRuntime implements TaskRuntime {
     /// Starts a QEMU that waits for a migration, and is held. It is no task until [#admit].
     ///
     /// @param spec with the hardware that the machine has
-    public RunningVm receive(TaskSpec spec, Provisions given, Arrival arrival)
+    public RunningVm receive(TaskSpec spec, StartResources given, IncomingVm arrival)
         throws RuntimeRejection, IOException {
       var id = spec.id();
       var prepared = prepare(spec, mount -> DiskVolumes.staged(arrival.volumes, id, mount));
@@ -209,7 +209,7 @@ public final class VmRuntime implements TaskRuntime {
   }
 
   private RunningVm launch(
-      String id, PreparedVm prepared, Provisions given, Map<String, Long> sizes, byte[] seed)
+      String id, PreparedVm prepared, StartResources given, Map<String, Long> sizes, byte[] seed)
       throws RuntimeRejection, IOException {
     var files = new DiskFiles(sizes);
     try {
@@ -353,7 +353,8 @@ public final class VmRuntime implements TaskRuntime {
 
   /// [Signal#KILL] pulls the plug. Anything else is the power button.
   @Override
-  public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
+  public CompletableFuture<ExitStatus> stop(
+      String taskId, @Nullable Signal signal, Duration grace) {
     try {
       return machine(taskId).stop(Signal.KILL.equals(signal) ? Duration.ZERO : grace);
     } catch (NoSuchFileException e) {
@@ -373,7 +374,7 @@ public final class VmRuntime implements TaskRuntime {
   }
 
   @Override
-  public Execution exec(String taskId, List<String> command, Duration timeout)
+  public CommandResult exec(String taskId, List<String> command, Duration timeout)
       throws RuntimeRejection, IOException, InterruptedException {
     return machine(taskId).guest(clock).exec(command, timeout);
   }

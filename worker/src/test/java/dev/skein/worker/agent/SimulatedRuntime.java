@@ -5,8 +5,8 @@ import static java.util.Objects.requireNonNull;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
-import dev.skein.worker.runtime.Execution;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.CommandResult;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
@@ -35,7 +35,7 @@ public class SimulatedRuntime implements TaskRuntime {
   public static final String MISSING_COMMAND = "/no/such/command";
 
   private final Map<String, RunningTask> tasks = new ConcurrentHashMap<>();
-  private final Map<String, Execution> executions = new ConcurrentHashMap<>();
+  private final Map<String, CommandResult> executions = new ConcurrentHashMap<>();
   private final List<String> signalled = new CopyOnWriteArrayList<>();
 
   /// Ids of the tasks that were asked to stop, in order.
@@ -55,7 +55,7 @@ public class SimulatedRuntime implements TaskRuntime {
 
   /// Ends a task by itself.
   public void end(String taskId, int code) {
-    task(taskId).exit().complete(Exit.of(code, false, Instant.EPOCH));
+    task(taskId).exit().complete(ExitStatus.of(code, false, Instant.EPOCH));
   }
 
   private RunningTask task(String taskId) {
@@ -105,22 +105,24 @@ public class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
+  public CompletableFuture<ExitStatus> stop(
+      String taskId, @Nullable Signal signal, Duration grace) {
     signalled.add(taskId);
     var exit = task(taskId).exit();
     exit.complete(
-        Exit.of(128 + (signal == null ? Signal.TERM : signal).number(), false, Instant.EPOCH));
+        ExitStatus.of(
+            128 + (signal == null ? Signal.TERM : signal).number(), false, Instant.EPOCH));
     return exit;
   }
 
   /// What every later command beside the task ends with.
-  public void execEnds(String taskId, Execution execution) {
+  public void execEnds(String taskId, CommandResult execution) {
     executions.put(taskId, execution);
   }
 
   @Override
-  public Execution exec(String taskId, List<String> command, Duration timeout) {
-    return executions.getOrDefault(taskId, new Execution(0, false, ""));
+  public CommandResult exec(String taskId, List<String> command, Duration timeout) {
+    return executions.getOrDefault(taskId, new CommandResult(0, false, ""));
   }
 
   @Override

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
@@ -34,7 +34,7 @@ final class StatsSamplerTest {
   private final Map<String, TaskUsage> used = new HashMap<>();
   private final List<MeshStats.Port> ports = new ArrayList<>();
   private final ProxyStats.Builder http = ProxyStats.newBuilder();
-  private MachineCounters machine = new MachineCounters(0, 0, 0, 0, 0, 0);
+  private HostCounters machine = new HostCounters(0, 0, 0, 0, 0, 0);
   private long now;
   private long readingTakesNanos;
   private final StatsSampler sampler = new StatsSampler(() -> now, () -> machine);
@@ -83,7 +83,7 @@ final class StatsSamplerTest {
   private static MeshStats.Port port(String service, int number, int open, int held, long total) {
     var key = new PortKey(number, Protocol.PROTOCOL_TCP);
     return new MeshStats.Port(
-        service, key, open, held, total, total * 100, total * 1000, 0, 0, new Latency());
+        service, key, open, held, total, total * 100, total * 1000, 0, 0, new LatencyHistogram());
   }
 
   @Test
@@ -137,7 +137,7 @@ final class StatsSamplerTest {
 
   @Test
   void theMachinesRatesBeginWithTheFirstSample() {
-    machine = new MachineCounters(3 * SECOND, 77, 20, 40, 60, 80);
+    machine = new HostCounters(3 * SECOND, 77, 20, 40, 60, 80);
     assertThat(sampleAfter(2).getNode())
         .isEqualTo(
             NodeUsage.newBuilder()

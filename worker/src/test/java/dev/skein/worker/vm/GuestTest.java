@@ -14,8 +14,8 @@ import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.testing.ReleaseOnly;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.sandbox.Guest;
@@ -68,12 +68,12 @@ class GuestTest {
     return guest.push(new Sandbox(all.directory, all.registry, all.image, all.directory));
   }
 
-  private Provisions.Bind file(String target, String content) throws IOException {
+  private StartResources.Bind file(String target, String content) throws IOException {
     var file = Files.writeString(Files.createTempFile(lab.containers.directory, "", ""), content);
     Files.setAttribute(file, "unix:mode", 0440);
     Files.setAttribute(file, "unix:uid", 1000);
     Files.setAttribute(file, "unix:gid", 7);
-    return new Provisions.Bind(file, target, true);
+    return new StartResources.Bind(file, target, true);
   }
 
   private String sh(String script) throws Exception {
@@ -105,14 +105,14 @@ class GuestTest {
   @Timeout(300)
   void aGuestGetsItsSeedAndTakesCommandsAndViewers() throws Exception {
     // More files than one sector of the seed's directory lists.
-    var files = new ArrayList<Provisions.Bind>();
+    var files = new ArrayList<StartResources.Bind>();
     for (var i = 0; i < 28; i++) {
       files.add(file("/run/secrets/" + i, "x".repeat(i * 100)));
     }
     files.add(file("/etc/new/" + AWKWARD, "config"));
     var spec =
         task("g", image(Guest.SMALL), "memory_bytes: 134217728", "hostname: 'erp' env: 'B=b'");
-    lab.fetch(spec).prepare(spec).start(Provisions.of(null).and(Map.of("A", AWKWARD), files));
+    lab.fetch(spec).prepare(spec).start(StartResources.of(null).and(Map.of("A", AWKWARD), files));
     assertThatThrownBy(() -> sh("true")).hasMessageContaining("no guest agent runs");
     awaitAgent();
 
@@ -219,11 +219,12 @@ class GuestTest {
             .setMtu(1400)
             .addAddresses("fd00::%d/128".formatted(round))
             .addIpv6Routes("fd00::/64");
-    var network = new Provisions.Network(namespace, List.of(), List.of(), List.of(card.build()));
+    var network =
+        new StartResources.Network(namespace, List.of(), List.of(), List.of(card.build()));
     var files = List.of(file("/run/secrets/s", secret), file("/etc/app/s", secret));
     lab.fetch(spec)
         .prepare(spec)
-        .start(Provisions.of(network).and(Map.of("A", AWKWARD + round), files));
+        .start(StartResources.of(network).and(Map.of("A", AWKWARD + round), files));
     try (var serial = lab.runtime().console("g", Console.CONSOLE_SERIAL)) {
       assertThat(read(serial.outputs().getFirst(), "Datasource DataSourceNoCloud"))
           .doesNotContain("WARNING");

@@ -8,9 +8,9 @@ import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -109,16 +109,16 @@ public final class VmLab {
         .formatted(name, target, bytes);
   }
 
-  public VmRuntime.FetchedMachine fetch(TaskSpec spec) throws IOException {
+  public VmRuntime.FetchedVm fetch(TaskSpec spec) throws IOException {
     var image = Objects.requireNonNull(spec.container()).spec().getImage();
     return runtime.fetch(spec.id(), List.of(image), _ -> {});
   }
 
   public RunningTask run(TaskSpec spec) throws Exception {
-    return fetch(spec).prepare(spec).start(Provisions.of(null));
+    return fetch(spec).prepare(spec).start(StartResources.of(null));
   }
 
-  static Exit exitOf(RunningTask task) throws Exception {
+  static ExitStatus exitOf(RunningTask task) throws Exception {
     return task.exit().get(2, TimeUnit.MINUTES);
   }
 

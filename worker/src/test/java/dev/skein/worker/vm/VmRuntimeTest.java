@@ -11,8 +11,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.testing.ReleaseOnly;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.sandbox.Guest;
@@ -81,7 +81,7 @@ class VmRuntimeTest {
     var task = AssignedTask.newBuilder().setServiceName("erp").setFreshDisk(fresh);
     task.getTaskBuilder().setServiceId("s1").setSlot(1);
     return task(id, image, "", settings)
-        .with(new Provisions(Map.of(), task.build().toByteString(), null, List.of()));
+        .with(new StartResources(Map.of(), task.build().toByteString(), null, List.of()));
   }
 
   private static List<String> bootsReplica(String id, String settings, boolean fresh)
@@ -90,7 +90,7 @@ class VmRuntimeTest {
     exitOf(
         lab.fetch(spec)
             .prepare(spec)
-            .start(new Provisions(Map.of(), spec.metadata(), null, List.of())));
+            .start(new StartResources(Map.of(), spec.metadata(), null, List.of())));
     var lines = lab.lines(id);
     lab.runtime().remove(id);
     return lines;
@@ -174,7 +174,7 @@ class VmRuntimeTest {
     // The empty layer fits, and no cluster more.
     Programs.run("mount", List.of("mount", "-t", "tmpfs", "-o", "size=200k", "full", data), "");
     try {
-      var running = prepared.start(Provisions.of(null));
+      var running = prepared.start(StartResources.of(null));
       ContainerLab.await(() -> lab.runtime().warnings().toString().contains("disk is full"));
       assertThat(lab.lines("full")).isEmpty();
       Programs.run("mount", List.of("mount", "-o", "remount,size=2m", data), "");
@@ -191,7 +191,7 @@ class VmRuntimeTest {
     var prepared = lab.fetch(spec).prepare(spec);
     var outside = Files.writeString(lab.containers.directory.resolve("outside"), "private");
     Files.createSymbolicLink(data("linked").resolve("disk.raw"), outside);
-    assertThatThrownBy(() -> prepared.start(Provisions.of(null)))
+    assertThatThrownBy(() -> prepared.start(StartResources.of(null)))
         .hasMessage("the file disk.raw of volume linked is no regular file");
     assertThat(outside).hasContent("private");
   }
@@ -259,8 +259,8 @@ class VmRuntimeTest {
     var staging = lab.containers.directory.resolve("staging");
     var seed = new byte[2048];
     seed[7] = 7;
-    var arrival = new VmRuntime.Arrival(staging, Map.of("disk0", 4 * MIB), seed);
-    lab.fetch(spec).receive(spec, Provisions.of(null), arrival);
+    var arrival = new VmRuntime.IncomingVm(staging, Map.of("disk0", 4 * MIB), seed);
+    lab.fetch(spec).receive(spec, StartResources.of(null), arrival);
     assertThat(DiskHeader.read(staging.resolve("comes/_data/disk0.qcow2"), "").bytes())
         .isEqualTo(4 * MIB);
 

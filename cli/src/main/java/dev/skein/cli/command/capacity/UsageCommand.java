@@ -13,8 +13,8 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.Measure;
 import dev.skein.model.Times;
+import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.UsageHistory;
 import dev.skein.proto.v1.UsageSummary;
 import java.io.IOException;
@@ -28,7 +28,7 @@ public final class UsageCommand {
   private static final char GAP = '·';
   private static final int BARS_MAX = 45;
 
-  private record Line(Measure measure, UsageSummary summary, List<Double> values) {}
+  private record Line(UsageMetric measure, UsageSummary summary, List<Double> values) {}
 
   private UsageCommand() {}
 
@@ -85,7 +85,7 @@ public final class UsageCommand {
             .column("Peak", line -> cell(line, UsageSummary::getPeak))
             .column("History", since, line -> sparkline(line.values));
     for (UsageSummary summary : history.getSummariesList()) {
-      for (Measure measure : Measure.ALL) {
+      for (UsageMetric measure : UsageMetric.ALL) {
         if (measure.jsonName().equals(summary.getMeasure())) {
           table.add(new Line(measure, summary, measure.in(history)));
         }
@@ -94,7 +94,7 @@ public final class UsageCommand {
     return table.render(null, false);
   }
 
-  private static String name(Measure measure) {
+  private static String name(UsageMetric measure) {
     return switch (measure) {
       case CPUS -> "CPUs";
       case MEMORY -> "Memory";
@@ -129,7 +129,7 @@ public final class UsageCommand {
     for (int i = 0; i < values.size(); i += perBar) {
       double value =
           values.subList(i, Math.min(values.size(), i + perBar)).stream()
-              .reduce(Measure.GAP, Math::max);
+              .reduce(UsageMetric.GAP, Math::max);
       line.append(
           value < 0 ? GAP : BARS.charAt((int) Math.round(value / top * (BARS.length() - 1))));
     }

@@ -3,7 +3,7 @@ package dev.skein.cli.compose.convert;
 import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.option.ContainerTypes;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
-import dev.skein.model.ComposeOnly;
+import dev.skein.model.ComposeOnlyFields;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.Dependency;
@@ -127,20 +127,20 @@ final class ProjectConverter {
     SkeinKeys.map(service, spec);
     spec.addAllRoutes(RouteKeys.map(service, secrets));
     var own = composeOnly(service);
-    return own.isEmpty() ? spec : spec.putLabels(ComposeOnly.LABEL, String.join(":", own));
+    return own.isEmpty() ? spec : spec.putLabels(ComposeOnlyFields.LABEL, String.join(":", own));
   }
 
   /// What Docker's client would drop from the service, and the managers can't know to keep.
   private static List<String> composeOnly(Setting service) {
     var parts = new ArrayList<String>();
-    for (var key : List.of(ComposeOnly.SECURITY, ComposeOnly.NETWORK)) {
+    for (var key : List.of(ComposeOnlyFields.SECURITY, ComposeOnlyFields.NETWORK)) {
       if (service.get(key).isSet()) {
         parts.add(key);
       }
     }
     if (service.get(SkeinKeys.KEY).has("health_http")
         || service.get(SkeinKeys.KEY).has("health_tcp")) {
-      parts.add(ComposeOnly.HEALTH);
+      parts.add(ComposeOnlyFields.HEALTH);
     }
     service.get("tmpfs").texts().forEach(tmpfs -> parts.add(tmpfs.split(":", 2)[0]));
     return parts;

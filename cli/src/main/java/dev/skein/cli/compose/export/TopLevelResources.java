@@ -9,7 +9,7 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.model.Cidr;
-import dev.skein.model.ComposeOnly;
+import dev.skein.model.ComposeOnlyFields;
 import dev.skein.model.Defaults;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -105,7 +105,7 @@ final class TopLevelResources {
   /// The labels of an object, without those that a deployment adds.
   Map<String, String> labels(UnreadFields object) {
     var labels = object.pairs("Labels");
-    labels.keySet().removeAll(List.of(STACK_LABEL, IMAGE_LABEL, ComposeOnly.LABEL));
+    labels.keySet().removeAll(List.of(STACK_LABEL, IMAGE_LABEL, ComposeOnlyFields.LABEL));
     return labels;
   }
 

@@ -9,7 +9,7 @@ import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
-import dev.skein.model.ComposeOnly;
+import dev.skein.model.ComposeOnlyFields;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Dependency;
@@ -342,12 +342,12 @@ class ConvertedStackTest {
     var dockers = service("ports: ['1:1']").spec("a");
     var warnings = new ArrayList<String>();
     assertThat(dockers.getTaskTemplate()).isNotEqualTo(ours.getTaskTemplate());
-    assertThat(ComposeOnly.kept(ours, dockers, warnings)).isEqualTo(ours);
+    assertThat(ComposeOnlyFields.kept(ours, dockers, warnings)).isEqualTo(ours);
     assertThat(warnings).hasSize(1);
 
     // `docker service update` sends the labels back.
     var updated = dockers.toBuilder().putAllLabels(ours.getLabelsMap()).build();
-    assertThat(ComposeOnly.kept(ours, updated, warnings)).isEqualTo(updated);
+    assertThat(ComposeOnlyFields.kept(ours, updated, warnings)).isEqualTo(updated);
   }
 
   @Test

@@ -18,7 +18,7 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
-import dev.skein.model.RepositoryPlace;
+import dev.skein.model.RepositoryLocation;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupInfo;
 import dev.skein.proto.v1.BackupProgress;
@@ -149,7 +149,8 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
   private Response.Body recover(ApiRequest<RestoreRequest> request) {
     checkWait(request.body());
     // The lines name the URL, so it must not hold a password.
-    var _ = ApiException.parsed(() -> RepositoryPlace.parse(request.body().getSource().getUrl()));
+    var _ =
+        ApiException.parsed(() -> RepositoryLocation.parse(request.body().getSource().getUrl()));
     return reporting(
         lines -> BackupProgress.newBuilder().setNodeId(node.recover(request.body(), lines)));
   }

@@ -4,7 +4,7 @@ import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Defaults;
-import dev.skein.model.Roots;
+import dev.skein.model.RootCertificates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ObjectKind;
@@ -43,7 +43,7 @@ final class ClusterView {
     var goal =
         cluster.hasRootRotation() ? cluster.getRootRotation().getNext() : cluster.getRootCa();
     var tls = tlsInfo(goal.getCertificate());
-    tls.addProperty("TrustRoot", Roots.trusted(cluster));
+    tls.addProperty("TrustRoot", RootCertificates.trusted(cluster));
     json.add("TLSInfo", tls);
     json.addProperty("RootRotationInProgress", cluster.hasRootRotation());
     return json;

@@ -4,9 +4,9 @@ import dev.skein.manager.capacity.usage.UsageSummary;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.model.GoDuration;
-import dev.skein.model.Measure;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
+import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.CapacityReport;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -71,7 +71,7 @@ record ReportBuilder(ClusterState state, UsageSummary measured, Duration minHist
     }
     // Tasks that it once had are no part of its own work.
     var own = measured.demand().ownLoads().getOrDefault(node.getId(), whole);
-    var work = Measure.sharesMachine(node) ? whole : own;
+    var work = UsageMetric.sharesMachine(node) ? whole : own;
     row.getAsMachineBuilder()
         .setNanoCpus(NANOS_PER_CPU * units(work::cpus, 1))
         .setMemoryBytes(MEMORY_UNIT * units(work::memoryBytes, MEMORY_UNIT));

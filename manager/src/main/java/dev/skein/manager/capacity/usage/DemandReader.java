@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.usage;
 
 import dev.skein.manager.plan.MeasuredDemand;
-import dev.skein.model.Measure;
+import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.Amounts;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
@@ -107,7 +107,7 @@ public final class DemandReader {
 
   private List<String> warnings(ClusterState state) {
     var warnings = new ArrayList<String>();
-    if (state.nodes().values().stream().anyMatch(Measure::sharesMachine)) {
+    if (state.nodes().values().stream().anyMatch(UsageMetric::sharesMachine)) {
       warnings.add(
           "the nodes of a local cluster share one machine, and each reports its whole size and"
               + " use: plans treat them as machines of that size that run only their tasks");
@@ -169,8 +169,8 @@ public final class DemandReader {
     Series(int cpusAt, int memoryAt) {
       this.cpusAt = cpusAt;
       this.memoryAt = memoryAt;
-      Arrays.fill(cpus, Measure.GAP);
-      Arrays.fill(memory, Measure.GAP);
+      Arrays.fill(cpus, UsageMetric.GAP);
+      Arrays.fill(memory, UsageMetric.GAP);
     }
 
     void add(UsageRow row, int step) {

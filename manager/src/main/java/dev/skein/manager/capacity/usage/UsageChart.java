@@ -1,6 +1,6 @@
 package dev.skein.manager.capacity.usage;
 
-import dev.skein.model.Measure;
+import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.UsageHistory;
 import dev.skein.proto.v1.UsageSummary;
 import java.math.BigDecimal;
@@ -28,7 +28,7 @@ final class UsageChart {
   }
 
   /// @param range seconds, at most as many as [RetentionTier#HOUR] keeps
-  UsageHistory.Builder read(int range, List<Measure> measures) {
+  UsageHistory.Builder read(int range, List<UsageMetric> measures) {
     var wanted = Math.ceilDiv(range, STEPS_MAX);
     var tier = RetentionTier.HOUR;
     while (tier != RetentionTier.FINE && tier.step > wanted && tier.finer().kept >= range) {
@@ -48,7 +48,7 @@ final class UsageChart {
     var history = UsageHistory.newBuilder().setStepSeconds(step).setSteps(steps);
     history.getStartBuilder().setSeconds(start);
     for (var measure : measures) {
-      var i = Measure.ALL.indexOf(measure);
+      var i = UsageMetric.ALL.indexOf(measure);
       if (!Double.isNaN(all.average()[i])) {
         measure.addTo(history, rows.stream().map(row -> shown(row.average()[i])).toList());
         history.addSummaries(
@@ -78,7 +78,7 @@ final class UsageChart {
 
   static double shown(double value) {
     return Double.isNaN(value)
-        ? Measure.GAP
+        ? UsageMetric.GAP
         : BigDecimal.valueOf(value).round(DIGITS).doubleValue();
   }
 }

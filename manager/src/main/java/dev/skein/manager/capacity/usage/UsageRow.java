@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.usage;
 
-import dev.skein.model.Measure;
 import dev.skein.model.Sha256;
+import dev.skein.model.UsageMetric;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /// What one service, one node or the cluster used during one step. The arrays have a value for each
-/// [Measure] and then those of the [#PART], and NaN where nothing was measured.
+/// [UsageMetric] and then those of the [#PART], and NaN where nothing was measured.
 ///
 /// @param steps the number of measured steps of [RetentionTier#FINE] behind it
 /// @param peak the highest of those steps
@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 record UsageRow(long key, int steps, double[] average, double[] peak) {
   /// The place of four values for planning: CPUs, memory, and disk and network in both directions.
   /// A service's are those of one replica. A node's CPUs and memory are those without its tasks.
-  static final int PART = Measure.ALL.size();
+  static final int PART = UsageMetric.ALL.size();
 
   static final int VALUES = PART + 4;
 

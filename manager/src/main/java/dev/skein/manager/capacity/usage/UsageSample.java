@@ -1,8 +1,8 @@
 package dev.skein.manager.capacity.usage;
 
-import dev.skein.model.Measure;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
+import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;
@@ -25,11 +25,11 @@ final class UsageSample {
   private static final double NANOS_PER_CPU = 1e9;
 
   // The places of measures in a row.
-  static final int CPUS = Measure.ALL.indexOf(Measure.CPUS);
-  static final int MEMORY = Measure.ALL.indexOf(Measure.MEMORY);
-  private static final int READ = Measure.ALL.indexOf(Measure.READ);
-  private static final int RECEIVED = Measure.ALL.indexOf(Measure.RECEIVED);
-  private static final int REQUESTS = Measure.ALL.indexOf(Measure.REQUESTS);
+  static final int CPUS = UsageMetric.ALL.indexOf(UsageMetric.CPUS);
+  static final int MEMORY = UsageMetric.ALL.indexOf(UsageMetric.MEMORY);
+  private static final int READ = UsageMetric.ALL.indexOf(UsageMetric.READ);
+  private static final int RECEIVED = UsageMetric.ALL.indexOf(UsageMetric.RECEIVED);
+  private static final int REQUESTS = UsageMetric.ALL.indexOf(UsageMetric.REQUESTS);
 
   private UsageSample() {}
 
@@ -126,7 +126,7 @@ final class UsageSample {
 
   private static double[] withOwnLoad(@Nullable Node node, NodeStats report) {
     var whole = Arrays.copyOf(node(report.getNode()), UsageRow.VALUES);
-    if (node != null && Measure.sharesMachine(node)) {
+    if (node != null && UsageMetric.sharesMachine(node)) {
       return withPart(whole, 0, 0, 1);
     }
     var cpus = whole[CPUS];

@@ -5,7 +5,7 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Measure;
+import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.UsageCopies;
 import dev.skein.proto.v1.UsageHistory;
@@ -27,8 +27,8 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
   private static final int WAIT_SECONDS = 5;
 
   /// A node's requests and errors are those of all stacks.
-  private static final List<Measure> OF_MACHINES =
-      Measure.ALL.subList(0, Measure.ALL.indexOf(Measure.REQUESTS));
+  private static final List<UsageMetric> OF_MACHINES =
+      UsageMetric.ALL.subList(0, UsageMetric.ALL.indexOf(UsageMetric.REQUESTS));
 
   private final ClusterStore cluster;
   private final UsageStore store;
@@ -57,7 +57,7 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
     }
     var chart = new UsageChart(store, ids(query, scope), clock.instant().getEpochSecond());
     var measures =
-        query.hasService() || query.hasStack() || scope.seesAll() ? Measure.ALL : OF_MACHINES;
+        query.hasService() || query.hasStack() || scope.seesAll() ? UsageMetric.ALL : OF_MACHINES;
     var history = inTurn(() -> chart.read(range, measures));
     var trouble = store.trouble();
     if (!trouble.isEmpty()) {

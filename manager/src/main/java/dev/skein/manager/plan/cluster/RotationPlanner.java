@@ -3,7 +3,7 @@ package dev.skein.manager.plan.cluster;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.model.Roots;
+import dev.skein.model.RootCertificates;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 
@@ -23,7 +23,7 @@ public final class RotationPlanner implements Planner {
     if (cluster != null
         && cluster.hasRootRotation()
         && (dirty.cluster() || !dirty.nodes().isEmpty())
-        && allTrust(state, Roots.trusted(cluster))) {
+        && allTrust(state, RootCertificates.trusted(cluster))) {
       var rotation = cluster.getRootRotation();
       var next = cluster.toBuilder();
       if (rotation.getIssuing()) {

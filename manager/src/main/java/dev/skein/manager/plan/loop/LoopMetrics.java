@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.loop;
 
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Task;
@@ -14,8 +14,8 @@ import java.util.function.LongSupplier;
 /// Measures a manager's control loops, over all its terms. Thread-safe.
 public final class LoopMetrics {
   private final LongSupplier nanoTime;
-  private final Latency rounds = new Latency();
-  private final Latency placements = new Latency();
+  private final LatencyHistogram rounds = new LatencyHistogram();
+  private final LatencyHistogram placements = new LatencyHistogram();
 
   /// @param nanoTime a monotonic clock in nanoseconds
   public LoopMetrics(LongSupplier nanoTime) {

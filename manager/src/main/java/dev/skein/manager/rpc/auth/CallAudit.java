@@ -1,7 +1,7 @@
 package dev.skein.manager.rpc.auth;
 
+import dev.skein.metrics.LabeledCounter;
 import dev.skein.metrics.Metrics;
-import dev.skein.metrics.Tally;
 import dev.skein.model.AuditLog;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
@@ -30,8 +30,8 @@ public final class CallAudit {
           MembershipGrpc.getLeaveRaftMethod().getFullMethodName(), "manager.leave");
 
   private final AuditLog log;
-  private final Tally refusals =
-      new Tally("reason", "denied", "unauthenticated", "limit", "invalid");
+  private final LabeledCounter refusals =
+      new LabeledCounter("reason", "denied", "unauthenticated", "limit", "invalid");
 
   public CallAudit(AuditLog log) {
     this.log = log;

@@ -23,7 +23,7 @@ import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.Repositories;
-import dev.skein.model.ComposeOnly;
+import dev.skein.model.ComposeOnlyFields;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
@@ -122,7 +122,7 @@ public final class ServiceAdmission {
     var warnings = new ArrayList<String>();
     if (request.getKeepBeyondDocker() && !request.getRollback()) {
       given = ExtensionFields.kept(service.getSpec(), given);
-      given = ComposeOnly.kept(service.getSpec(), given, warnings);
+      given = ComposeOnlyFields.kept(service.getSpec(), given, warnings);
     }
     given =
         RelativeBindMounts.kept(service.getSpec(), given, request.getKeepBeyondDocker(), warnings);

@@ -8,7 +8,7 @@ import dev.skein.manager.session.network.NetworkFeed;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.manager.volume.session.VolumeFeed;
 import dev.skein.model.Defaults;
-import dev.skein.model.Roots;
+import dev.skein.model.RootCertificates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
@@ -390,7 +390,7 @@ public final class DispatcherCore {
     var list = ManagerList.newBuilder();
     Cluster cluster = state.cluster();
     if (cluster != null) {
-      list.setTrustRoot(Roots.trusted(cluster))
+      list.setTrustRoot(RootCertificates.trusted(cluster))
           .setRestoreIndex(cluster.getRestoration().getIndex())
           .setUnlockKeyDigest(UnlockKey.digest(UnlockKey.of(cluster.getUnlockKey())));
     }

@@ -7,7 +7,7 @@ import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.Repositories;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.model.NodeStates;
-import dev.skein.model.RepositoryPlace;
+import dev.skein.model.RepositoryLocation;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Repository;
@@ -106,7 +106,7 @@ record RemoteRepository(VolumeQueries questions, String self) {
   }
 
   static boolean isDirectory(Repository repository) {
-    return RepositoryPlace.parse(repository.getSpec().getUrl())
-        instanceof RepositoryPlace.Directory;
+    return RepositoryLocation.parse(repository.getSpec().getUrl())
+        instanceof RepositoryLocation.Directory;
   }
 }

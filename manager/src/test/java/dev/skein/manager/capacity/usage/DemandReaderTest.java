@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.World;
-import dev.skein.model.Measure;
+import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.state.ChangeSets;
@@ -98,7 +98,7 @@ class DemandReaderTest {
     var figures = requireNonNull(measured.figures().get("web"));
     assertThat(figures.typical().getCpus()).isEqualTo(0.375);
     assertThat(figures.peak().getDiskBytes()).isEqualTo(30);
-    assertThat(figures.peak().getNetworkBytes()).isEqualTo(Measure.GAP);
+    assertThat(figures.peak().getNetworkBytes()).isEqualTo(UsageMetric.GAP);
     assertThat(demand.warnings()).isEmpty();
   }
 
@@ -130,7 +130,9 @@ class DemandReaderTest {
     assertThat(demand().nodes()).isEmpty();
 
     var node = requireNonNull(world.state().node("a")).toBuilder();
-    node.getDescriptionBuilder().getEngineBuilder().putLabels(Measure.SHARED_MACHINE_LABEL, "true");
+    node.getDescriptionBuilder()
+        .getEngineBuilder()
+        .putLabels(UsageMetric.SHARED_MACHINE_LABEL, "true");
     world.change(ChangeSets.update(node.build()));
     lead(20, 10, _ -> 1);
     assertThat(of(demand().ownLoads(), "a").memoryBytes(0)).isZero();

@@ -9,7 +9,7 @@ import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Features;
-import dev.skein.model.Measure;
+import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.ServiceSpec;
@@ -72,7 +72,7 @@ class UsageHistoryTest {
 
   private UsageHistory web(UsageStore store, int range) {
     return new UsageChart(store, List.of("web"), now + 2)
-        .read(range, List.of(Measure.MEMORY))
+        .read(range, List.of(UsageMetric.MEMORY))
         .build();
   }
 
@@ -104,7 +104,7 @@ class UsageHistoryTest {
     assertThat(weeks.getStart().getSeconds()).isEqualTo(START + 7 * DAY);
     assertThat(weeks.getStepSeconds()).isEqualTo(3 * HOUR);
     assertThat(weeks.getMemoryBytesList().subList(0, 23 * 8)).containsOnly(100.0);
-    assertThat(weeks.getMemoryBytesList().subList(23 * 8, 25 * 8)).containsOnly(Measure.GAP);
+    assertThat(weeks.getMemoryBytesList().subList(23 * 8, 25 * 8)).containsOnly(UsageMetric.GAP);
     assertThat(weeks.getMemoryBytesList().subList(25 * 8, 279)).containsOnly(100.0);
     assertThat(weeks.getMemoryBytes(279)).isEqualTo(102);
     assertThat(weeks.getSummaries(0).getPeak()).isEqualTo(900);
@@ -168,7 +168,9 @@ class UsageHistoryTest {
       var damaged = seed % 2 == 0 ? running : manager("m" + seed);
       var values = web(damaged, 300).getMemoryBytesList();
       for (var i = 0; i < values.size(); i++) {
-        assertThat(values.get(i)).as("seed %d", seed).isIn(Measure.GAP, expected.getMemoryBytes(i));
+        assertThat(values.get(i))
+            .as("seed %d", seed)
+            .isIn(UsageMetric.GAP, expected.getMemoryBytes(i));
       }
       gaps += values.stream().filter(value -> value < 0).count();
       copy(good, damaged);
@@ -188,7 +190,7 @@ class UsageHistoryTest {
     now += jump;
     lead(store, 600, 10, _ -> 999);
     now -= jump + 600;
-    assertThat(web(store, 1200).getMemoryBytesList()).containsOnly(Measure.GAP, 100.0);
+    assertThat(web(store, 1200).getMemoryBytesList()).containsOnly(UsageMetric.GAP, 100.0);
     copy(follower, store);
     assertThat(web(store, 1200).getMemoryBytesList()).containsOnly(100.0);
 
@@ -212,7 +214,7 @@ class UsageHistoryTest {
     room = true;
     lead(store, 10, 10, _ -> 100);
     assertThat(store.trouble()).isEmpty();
-    assertThat(web(store, 300).getMemoryBytesList()).endsWith(Measure.GAP, 100.0);
+    assertThat(web(store, 300).getMemoryBytesList()).endsWith(UsageMetric.GAP, 100.0);
 
     Files.writeString(root.resolve("file"), "no directory");
     var blocked = manager("file");
@@ -314,7 +316,7 @@ class UsageHistoryTest {
     assertThat(service.history(query.build(), ReadScope.all(world.state())).getRequestsList())
         .endsWith(1.0);
     var nodes = service.history(query.build(), owner);
-    assertThat(nodes.getMemoryBytesList()).endsWith(Measure.GAP, 200.0, 200.0);
+    assertThat(nodes.getMemoryBytesList()).endsWith(UsageMetric.GAP, 200.0, 200.0);
     assertThat(nodes.getRequestsList()).isEmpty();
     var shop = query.setStack("shop").build();
     assertThat(service.history(shop, owner).getMemoryBytesList()).endsWith(100.0);

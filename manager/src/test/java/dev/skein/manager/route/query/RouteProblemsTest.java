@@ -9,7 +9,7 @@ import dev.skein.manager.route.query.RouteProblems.Problem;
 import dev.skein.manager.route.state.CertificateStatus.Health;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
@@ -246,7 +246,8 @@ class RouteProblemsTest {
           public void counter(String name, String help, double value, String... labels) {}
 
           @Override
-          public void histogram(String name, String help, Latency value, String... labels) {}
+          public void histogram(
+              String name, String help, LatencyHistogram value, String... labels) {}
         },
         store.state(),
         Instant.EPOCH);

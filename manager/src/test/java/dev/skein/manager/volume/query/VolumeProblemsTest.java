@@ -13,7 +13,7 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.metrics.Latency;
+import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
@@ -89,7 +89,8 @@ class VolumeProblemsTest {
           public void counter(String name, String help, double value, String... labels) {}
 
           @Override
-          public void histogram(String name, String help, Latency value, String... labels) {}
+          public void histogram(
+              String name, String help, LatencyHistogram value, String... labels) {}
         };
     ClusterMetrics.report(metrics, world.state(), world.now());
     return series;

@@ -7,8 +7,8 @@ import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.worker.agent.task.WorkerTask;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 
 /// The machine of a migration's order as the target's agent will have it after the switch. Pure.
@@ -34,7 +34,7 @@ public record IncomingTask(WorkerTask task, TaskSpec spec, AttachRequest network
         TaskSpecs.attachRequest(task, RuntimeKind.VM).arriving(jobId, order.getSourceDataAddr()));
   }
 
-  public Provisions provisions(Attachment attached) {
+  public StartResources provisions(Attachment attached) {
     return TaskSpecs.provisions(task, spec, attached);
   }
 }

@@ -2,7 +2,7 @@ package dev.skein.worker.agent.effect;
 
 import dev.skein.host.net.Namespace;
 import dev.skein.worker.agent.task.TaskEvent;
-import dev.skein.worker.runtime.Execution;
+import dev.skein.worker.runtime.CommandResult;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -51,10 +51,10 @@ record SocketProbe(Namespace from, LongSupplier nanoTime) {
     }
   }
 
-  /// Reads at most [Execution#OUTPUT_BYTES_MAX] of the answer. Stops at a healthy status line;
+  /// Reads at most [CommandResult#OUTPUT_BYTES_MAX] of the answer. Stops at a healthy status line;
   /// otherwise reads on until the deadline, for the user.
   private String answer(Socket socket, long deadline) throws IOException {
-    var answer = new byte[Execution.OUTPUT_BYTES_MAX];
+    var answer = new byte[CommandResult.OUTPUT_BYTES_MAX];
     var length = 0;
     var text = "";
     while (length < answer.length && !isHealthy(status(text))) {

@@ -14,7 +14,7 @@ import dev.skein.proto.v1.TaskStatus;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.WorkerTask;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskRuntime;
@@ -295,7 +295,7 @@ public final class TaskRunner {
     var _ = running.exit().thenAccept(exit -> ended(running.id(), exit));
   }
 
-  private void ended(String taskId, Exit exit) {
+  private void ended(String taskId, ExitStatus exit) {
     detach(taskId);
     events.accept(taskId, TaskEvent.Exited.of(exit));
   }

@@ -11,8 +11,8 @@ import dev.skein.overlay.Attachment;
 import dev.skein.proto.v1.Guest;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -95,7 +95,7 @@ final class TaskSpecs {
   /// the task was given, for the next agent.
   ///
   /// @param spec from [#of]; its variables win over the network's
-  static Provisions provisions(WorkerTask task, TaskSpec spec, Attachment attached) {
+  static StartResources provisions(WorkerTask task, TaskSpec spec, Attachment attached) {
     var namespace = attached.namespace();
     var variables = new LinkedHashMap<>(attached.environment());
     variables.keySet().removeAll(spec.env().keySet());
@@ -105,12 +105,12 @@ final class TaskSpecs {
     }
     var noted = task.assignment().toBuilder();
     noted.getTaskBuilder().getStatusBuilder().clearPorts().addAllPorts(attached.ports());
-    return new Provisions(
+    return new StartResources(
         variables,
         noted.build().toByteString(),
         namespace == null
             ? null
-            : new Provisions.Network(
+            : new StartResources.Network(
                 namespace, attached.nameServers(), attached.addresses(), attached.cards()),
         List.of());
   }

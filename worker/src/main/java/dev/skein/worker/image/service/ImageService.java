@@ -16,7 +16,7 @@ import dev.skein.worker.image.store.ImageInventory;
 import dev.skein.worker.image.store.ImageStore;
 import dev.skein.worker.image.store.RemoteImage;
 import dev.skein.worker.image.store.WantedImages;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.transfer.LayerCache;
 import io.grpc.Status;
@@ -160,14 +160,14 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
 
   private ImageInventory inventoryWith(ImageRef image) throws IOException {
     if (!runtime.hasImages()) {
-      throw Calls.notFound("No such image: " + image.getRef());
+      throw BlockingCalls.notFound("No such image: " + image.getRef());
     }
     return inventory();
   }
 
   @Override
   public void list(ImageQuery query, StreamObserver<ImageList> caller) {
-    Calls.answer(
+    BlockingCalls.answer(
         caller,
         () ->
             ImageList.newBuilder()
@@ -180,18 +180,18 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
 
   @Override
   public void get(ImageRef image, StreamObserver<ImageInfo> caller) {
-    Calls.answer(caller, () -> inventoryWith(image).get(image.getRef()));
+    BlockingCalls.answer(caller, () -> inventoryWith(image).get(image.getRef()));
   }
 
   @Override
   public void remove(ImageRef image, StreamObserver<ImageRemoval> caller) {
-    Calls.answer(
+    BlockingCalls.answer(
         caller, () -> withLayers(inventoryWith(image).remove(image.getRef(), image.getForce())));
   }
 
   @Override
   public void prune(ImageQuery query, StreamObserver<ImageRemoval> caller) {
-    Calls.answer(
+    BlockingCalls.answer(
         caller,
         () ->
             runtime.hasImages()
@@ -201,10 +201,11 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
 
   @Override
   public void pull(RegistryRequest request, StreamObserver<PullProgress> caller) {
-    Calls.stream(caller, sink -> pull(request, sink));
+    BlockingCalls.stream(caller, sink -> pull(request, sink));
   }
 
-  private void pull(RegistryRequest request, Calls.Sink<PullProgress> sink) throws Exception {
+  private void pull(RegistryRequest request, BlockingCalls.Sink<PullProgress> sink)
+      throws Exception {
     var name = ImageName.parse(request.getName());
     var store = runtime.images();
     var before = store.records().stored(name);
@@ -265,7 +266,7 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
   }
 
   private static <T> void askRegistry(StreamObserver<T> caller, Callable<T> question) {
-    Calls.answer(caller, () -> result(begin(question)));
+    BlockingCalls.answer(caller, () -> result(begin(question)));
   }
 
   private static <T> Future<T> begin(Callable<T> work) {

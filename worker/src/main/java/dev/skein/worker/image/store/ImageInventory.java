@@ -8,7 +8,7 @@ import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ImageInfo;
 import dev.skein.proto.v1.ImageRemoval;
 import dev.skein.worker.image.store.ImageRecords.Stored;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -89,7 +89,7 @@ public final class ImageInventory {
     return records
         .find(ref)
         .map(found -> images.get(found.id()))
-        .orElseThrow(() -> Calls.notFound("No such image: " + ref));
+        .orElseThrow(() -> BlockingCalls.notFound("No such image: " + ref));
   }
 
   private ImageInfo info(Entry image) {
@@ -161,7 +161,7 @@ public final class ImageInventory {
   }
 
   private static RuntimeException conflict(String ref, String why) {
-    return Calls.conflict("conflict: unable to remove " + ref + " " + why);
+    return BlockingCalls.conflict("conflict: unable to remove " + ref + " " + why);
   }
 
   /// Removes the unneeded images that pass the filters: those without a tag, or all with

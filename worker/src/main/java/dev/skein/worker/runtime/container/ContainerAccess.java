@@ -1,14 +1,14 @@
 package dev.skein.worker.runtime.container;
 
-import dev.skein.host.file.Rebinding;
+import dev.skein.host.file.BindRemount;
 import dev.skein.host.process.Pipe;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.DockerSocket;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogStream;
@@ -40,7 +40,7 @@ public final class ContainerAccess {
   }
 
   private final ContainerRuntime runtime;
-  private final Engine engine;
+  private final ContainerdContainers engine;
   private final TaskServices services;
   private final Map<String, ContainerTask> tasks;
   private volatile Listener listener = new Listener() {};
@@ -48,7 +48,7 @@ public final class ContainerAccess {
 
   ContainerAccess(
       ContainerRuntime runtime,
-      Engine engine,
+      ContainerdContainers engine,
       TaskServices services,
       Map<String, ContainerTask> tasks) {
     this.runtime = runtime;
@@ -73,7 +73,7 @@ public final class ContainerAccess {
     return listener;
   }
 
-  List<Provisions.Bind> socketBinds(ContainerSpec container) throws IOException {
+  List<StartResources.Bind> socketBinds(ContainerSpec container) throws IOException {
     dockerSocket.makeMountPoint(container);
     return dockerSocket.binds(container);
   }
@@ -88,7 +88,7 @@ public final class ContainerAccess {
       for (var bind : dockerSocket.binds(options.spec())) {
         // Another process may have its number by now.
         if (processes(container.id()).contains(container.pid())) {
-          Rebinding.replace(container.pid(), bind.source(), bind.target());
+          BindRemount.replace(container.pid(), bind.source(), bind.target());
         }
       }
     } catch (IOException | InterruptedException | RuntimeException e) {
@@ -132,7 +132,7 @@ public final class ContainerAccess {
   /// Starts a one-off container: a new one, or an ended one with its files and log.
   ///
   /// @param size its terminal's rows and columns, or empty
-  public void start(TaskSpec spec, String imageId, Provisions given, List<Integer> size)
+  public void start(TaskSpec spec, String imageId, StartResources given, List<Integer> size)
       throws IOException, RuntimeRejection {
     runtime.start(runtime.prepareOneOff(spec, image(imageId)), given, size);
   }

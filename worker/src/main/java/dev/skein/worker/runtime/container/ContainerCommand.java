@@ -20,12 +20,12 @@ import java.util.List;
 
 /// A user's command in a container. The shim copies between its streams and our FIFOs.
 final class ContainerCommand implements UserCommand.Piped {
-  private final Engine engine;
+  private final ContainerdContainers engine;
   private final ProcessRequest process;
   private final Stdio stdio;
   private volatile boolean ended;
 
-  private ContainerCommand(Engine engine, ExecRun run, Stdio stdio) {
+  private ContainerCommand(ContainerdContainers engine, ExecRun run, Stdio stdio) {
     this.engine = engine;
     this.stdio = stdio;
     process =
@@ -33,7 +33,7 @@ final class ContainerCommand implements UserCommand.Piped {
   }
 
   /// @param directory for FIFOs until the command has started
-  static ContainerCommand start(Engine engine, ExecRun run, Path directory)
+  static ContainerCommand start(ContainerdContainers engine, ExecRun run, Path directory)
       throws IOException, RuntimeRejection {
     var config = run.getConfig();
     var fifos = Files.createTempDirectory(directory, "exec");
@@ -58,7 +58,8 @@ final class ContainerCommand implements UserCommand.Piped {
     }
   }
 
-  private static JsonObject spec(Engine engine, ExecRun run) throws IOException, RuntimeRejection {
+  private static JsonObject spec(ContainerdContainers engine, ExecRun run)
+      throws IOException, RuntimeRejection {
     var config = run.getConfig();
     var process =
         OciSpec.joined(engine.spec(run.getTarget()), config.getCmdList(), mark(run.getId()));

@@ -22,12 +22,13 @@ public final class ContainerRoot implements AutoCloseable {
   /// runc insists on a command that exists, and an image may have none.
   private static final List<String> ANY_COMMAND = List.of("/proc/self/exe");
 
-  private final Engine engine;
+  private final ContainerdContainers engine;
   private final TaskSpec spec;
   private final PinnedFile root;
   private final boolean twin;
 
-  private ContainerRoot(Engine engine, TaskSpec spec, long pid, boolean twin) throws IOException {
+  private ContainerRoot(ContainerdContainers engine, TaskSpec spec, long pid, boolean twin)
+      throws IOException {
     this.engine = engine;
     this.spec = spec;
     this.twin = twin;
@@ -35,7 +36,8 @@ public final class ContainerRoot implements AutoCloseable {
   }
 
   /// Empty if the container has ended.
-  static Optional<ContainerRoot> ofRunning(ContainerTask task, Engine engine) throws IOException {
+  static Optional<ContainerRoot> ofRunning(ContainerTask task, ContainerdContainers engine)
+      throws IOException {
     var pid = task.sharedView().pid();
     try {
       var opened = new ContainerRoot(engine, task.spec(), pid, false);
@@ -52,7 +54,9 @@ public final class ContainerRoot implements AutoCloseable {
 
   /// The container must not start until the root is closed.
   static ContainerRoot ofStopped(
-      ContainerRuntime runtime, Engine engine, ContainerRuntime.Furnished ready)
+      ContainerRuntime runtime,
+      ContainerdContainers engine,
+      ContainerRuntime.PreparedContainer ready)
       throws IOException, RuntimeRejection {
     var whole = ready.spec();
     var id = twin(whole);

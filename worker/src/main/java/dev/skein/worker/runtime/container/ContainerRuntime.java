@@ -1,10 +1,10 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
+import dev.skein.host.cgroup.CgroupFeature;
 import dev.skein.host.cgroup.Containments;
-import dev.skein.host.cgroup.Feature;
 import dev.skein.host.file.CheckedFile;
-import dev.skein.host.file.SetAside;
+import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.ProcessStat;
@@ -20,19 +20,19 @@ import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.image.registry.Registries;
 import dev.skein.worker.image.store.ImageStore;
 import dev.skein.worker.image.store.UnpackedImage;
-import dev.skein.worker.runtime.Execution;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.SpecFile;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.SupervisingRuntime;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.UserCommand;
-import dev.skein.worker.runtime.oci.Confinement;
 import dev.skein.worker.runtime.oci.MountedImage;
+import dev.skein.worker.runtime.oci.SecurityProfile;
 import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.volume.store.CopyUp;
@@ -68,12 +68,12 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   private final Path socketNote;
 
   private final String daemonId;
-  private final Engine engine;
+  private final ContainerdContainers engine;
   private final Registries registries;
   private volatile Function<String, RegistryAuth> logins = _ -> RegistryAuths.NONE;
   private volatile boolean privileged;
   private final VolumeStore volumes;
-  private final Leftovers leftovers;
+  private final TaskCleanup leftovers;
   private final ContainerAccess access;
   private final AtomicLong named = new AtomicLong();
   private @Nullable ImageStore images;
@@ -86,13 +86,14 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     socketNote = config.directory().resolve("socket");
     // Containers may outlive their directory.
     if (Files.exists(services.tasksDirectory()) || Files.exists(socketNote)) {
-      SetAside.unlessDirectory(services.tasksDirectory());
+      Quarantine.unlessDirectory(services.tasksDirectory());
     }
     registries = new Registries(config.dockerConfig(), System.getenv());
-    engine = new Engine(sockets(config), "skein-" + daemonId, id -> roots().setAside(id));
+    engine =
+        new ContainerdContainers(sockets(config), "skein-" + daemonId, id -> roots().setAside(id));
     volumes = new VolumeStore(config.volumes(), services.clock());
     access = new ContainerAccess(this, engine, services, tasks);
-    leftovers = new Leftovers(engine, services, volumes);
+    leftovers = new TaskCleanup(engine, services, volumes);
   }
 
   private List<Path> sockets(ContainerRuntimeConfig config) {
@@ -101,7 +102,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       try {
         sockets.addFirst(Path.of(new String(CheckedFile.read(socketNote), StandardCharsets.UTF_8)));
       } catch (IOException e) {
-        SetAside.move(socketNote, String.valueOf(e.getMessage()));
+        Quarantine.move(socketNote, String.valueOf(e.getMessage()));
       }
     }
     return sockets;
@@ -149,10 +150,10 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       return new RuntimeDescription(missing, List.of());
     }
     var features = new ArrayList<>(services.containment().features());
-    features.removeIf(feature -> feature.name().equals(Feature.PROCESS_TREE));
-    features.add(new Feature(Feature.PROCESS_TREE, true, "a pid namespace"));
+    features.removeIf(feature -> feature.name().equals(CgroupFeature.PROCESS_TREE));
+    features.add(new CgroupFeature(CgroupFeature.PROCESS_TREE, true, "a pid namespace"));
     if (privileged) {
-      features.add(new Feature(ContainerSettings.PRIVILEGED, true, "allowed"));
+      features.add(new CgroupFeature(ContainerSettings.PRIVILEGED, true, "allowed"));
     }
     return new RuntimeDescription("", features);
   }
@@ -162,7 +163,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     privileged = allowed;
   }
 
-  Engine engine() {
+  ContainerdContainers engine() {
     return engine;
   }
 
@@ -170,7 +171,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     return new SystemRoots(engine, volumes, services, tasks);
   }
 
-  Leftovers leftovers() {
+  TaskCleanup leftovers() {
     return leftovers;
   }
 
@@ -206,7 +207,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     if (images == null) {
       // First, so that a node without containerd leaves nothing that needs one to be removed.
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
-      SetAside.unlessDirectory(services.tasksDirectory());
+      Quarantine.unlessDirectory(services.tasksDirectory());
       CheckedFile.write(socketNote, socket, true);
       images = new ImageStore(engine.containerd(), registries, transfers, services.clock());
     }
@@ -235,7 +236,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   /// A container that has its files and can start.
   ///
   /// @param spec with the defaults of its image
-  record Furnished(
+  record PreparedContainer(
       TaskSpec spec,
       UnpackedImage image,
       ContainerUser user,
@@ -243,7 +244,8 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       TaskMounts mounts) {}
 
   /// @param fetched has the images of its mounts, by name
-  private Furnished prepare(TaskSpec whole, UnpackedImage image, Map<String, UnpackedImage> fetched)
+  private PreparedContainer prepare(
+      TaskSpec whole, UnpackedImage image, Map<String, UnpackedImage> fetched)
       throws RuntimeRejection, IOException {
     var id = whole.id();
     if (has(id)) {
@@ -279,7 +281,8 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
 
   /// Prepares a one-off container. One that has ended or was prepared before keeps its files and
   /// log.
-  Furnished prepareOneOff(TaskSpec spec, UnpackedImage image) throws RuntimeRejection, IOException {
+  PreparedContainer prepareOneOff(TaskSpec spec, UnpackedImage image)
+      throws RuntimeRejection, IOException {
     var id = spec.id();
     var whole = OciSpec.merge(spec, image);
     if (has(id)
@@ -290,7 +293,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     return prepare(whole, image, Map.of());
   }
 
-  private Furnished furnish(
+  private PreparedContainer furnish(
       TaskSpec merged, UnpackedImage image, List<Mount> files, Map<MountSpec, MountedImage> mounted)
       throws RuntimeRejection, IOException {
     var layers = ContainerUser.layers(files);
@@ -307,12 +310,12 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
             whole.user() == null ? "" : whole.user(), container.getGroupsList(), files);
     roots().prepare(whole, image);
     var copyUp = new CopyUp(volumes, layers, services.directory(whole.id()).work());
-    return new Furnished(
+    return new PreparedContainer(
         whole, image, user, files, new TaskMounts(whole.id(), container, copyUp, mounted));
   }
 
   /// @param size the rows and columns of its terminal, or empty
-  RunningTask start(Furnished ready, Provisions given, List<Integer> size)
+  RunningTask start(PreparedContainer ready, StartResources given, List<Integer> size)
       throws RuntimeRejection, IOException {
     var joined = new JoinedNamespaces(this, OciSpec.container(ready.spec));
     var hostname = joined.hostname(ready.spec.id(), given.network());
@@ -343,7 +346,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       defaults.addAll(joined.join(made, directory));
       ready.mounts.apply(made, defaults, binds);
       ContainerCommand.setSize(made.getAsJsonObject("process"), size);
-      for (var warning : Confinement.cutLimits(container)) {
+      for (var warning : SecurityProfile.cutLimits(container)) {
         log.say(warning);
       }
       var root = roots().mounts(spec, ready.image, ready.files);
@@ -404,7 +407,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       return found;
     }
     stagedMounts().sweep();
-    Thread.ofVirtual().name("apparmor").start(Confinement::renewProfile);
+    Thread.ofVirtual().name("apparmor").start(SecurityProfile::renewProfile);
     var unstarted = new ArrayList<TaskDirectory>();
     for (var directory : services.directories()) {
       if (!directory.isSilent()) {
@@ -423,7 +426,8 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   }
 
   @Override
-  public Execution exec(String taskId, List<String> command, Duration timeout) throws IOException {
+  public CommandResult exec(String taskId, List<String> command, Duration timeout)
+      throws IOException {
     findRunning(taskId);
     return new JoinedProcess(engine, services.containment(), taskId, unique("probe"), daemonId)
         .run(command, services.directory(taskId).path(), timeout);

@@ -4,7 +4,7 @@ import dev.skein.containerd.ProcessRequest;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.containerd.ContainerdException;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.StartedTask;
 import dev.skein.worker.runtime.TaskDirectory;
@@ -13,7 +13,7 @@ import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
-import dev.skein.worker.runtime.oci.Confinement;
+import dev.skein.worker.runtime.oci.SecurityProfile;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -31,12 +31,13 @@ final class ContainerTask extends StartedTask {
   private static final Duration RETRY = Duration.ofSeconds(1);
   private static final String RESTARTED = "the node restarted while it ran";
 
-  private final Engine engine;
+  private final ContainerdContainers engine;
   private final List<LogRelay> relays;
   private volatile boolean adopted;
 
   /// @param pid the first process, or 0 if unknown
-  ContainerTask(TaskSpec spec, long pid, TaskLog log, Engine engine, TaskServices services)
+  ContainerTask(
+      TaskSpec spec, long pid, TaskLog log, ContainerdContainers engine, TaskServices services)
       throws IOException {
     super(spec, pid, log, services);
     this.engine = engine;
@@ -70,14 +71,15 @@ final class ContainerTask extends StartedTask {
     var warnings = super.warnings();
     var options = spec().container();
     if (options != null && runs()) {
-      warnings.addAll(Confinement.cutLimits(options.spec()));
+      warnings.addAll(SecurityProfile.cutLimits(options.spec()));
     }
     return warnings;
   }
 
   /// Takes over a container of an earlier daemon, which may have died before it started it.
   /// Ends one with damaged files.
-  static ContainerTask adopt(TaskDirectory directory, Engine engine, TaskServices services)
+  static ContainerTask adopt(
+      TaskDirectory directory, ContainerdContainers engine, TaskServices services)
       throws IOException {
     // The earlier daemon may have died during a backup, together with the freeze's guard.
     services.containment().freezer(directory.id()).ifPresent(Freezer::thaw);
@@ -152,7 +154,7 @@ final class ContainerTask extends StartedTask {
   }
 
   /// Afterwards nothing of the container runs, and all that it wrote has left the shim.
-  private void retire(Exit how) throws IOException {
+  private void retire(ExitStatus how) throws IOException {
     if (how.lost()) {
       engine.retire(id());
       return;
@@ -166,18 +168,18 @@ final class ContainerTask extends StartedTask {
     }
   }
 
-  private Exit note(int code, boolean outOfMemory) {
+  private ExitStatus note(int code, boolean outOfMemory) {
     try {
       directory.noteExit(code, outOfMemory);
       return noted();
     } catch (IOException e) {
       // It may have filled the disk, and its end frees the space.
       LOG.warn("the exit code of task {} is not on the disk: {}", id(), e.getMessage());
-      return Exit.of(code, outOfMemory, services.clock().instant());
+      return ExitStatus.of(code, outOfMemory, services.clock().instant());
     }
   }
 
-  private Exit end() throws IOException {
+  private ExitStatus end() throws IOException {
     if (!directory.hasEnded()) {
       try {
         if (adopted && engine.isUnstarted(process())) {
@@ -197,13 +199,13 @@ final class ContainerTask extends StartedTask {
     return noted();
   }
 
-  private Exit lost(String reason) {
-    return Exit.lost(reason, false, services.clock().instant());
+  private ExitStatus lost(String reason) {
+    return ExitStatus.lost(reason, false, services.clock().instant());
   }
 
-  private Exit noted() throws IOException {
-    return Exit.of(
-        directory.exitCode().orElse(Exit.LOST_CODE),
+  private ExitStatus noted() throws IOException {
+    return ExitStatus.of(
+        directory.exitCode().orElse(ExitStatus.LOST_CODE),
         directory.endedOutOfMemory(),
         directory.exitedAt());
   }

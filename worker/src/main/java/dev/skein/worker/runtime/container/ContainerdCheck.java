@@ -9,7 +9,8 @@ public final class ContainerdCheck {
 
   /// Whether this machine could run containers. Blocks for some seconds at most.
   public static Capability capability() {
-    try (var engine = new Engine(ContainerRuntimeConfig.usualSockets(), "skein", _ -> {})) {
+    try (var engine =
+        new ContainerdContainers(ContainerRuntimeConfig.usualSockets(), "skein", _ -> {})) {
       var missing = engine.missing();
       return Capability.newBuilder()
           .setName(RuntimeKind.CONTAINER.id())

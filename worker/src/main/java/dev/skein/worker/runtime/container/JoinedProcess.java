@@ -7,8 +7,8 @@ import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.containerd.ContainerdException;
-import dev.skein.worker.runtime.Execution;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.CommandResult;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.TaskRuntime;
 import io.grpc.Status;
 import java.io.IOException;
@@ -26,7 +26,7 @@ final class JoinedProcess {
 
   private static final Duration CUT_PERIOD = Duration.ofMillis(200);
 
-  private final Engine engine;
+  private final ContainerdContainers engine;
   private final Containment containment;
   private final ProcessRequest process;
 
@@ -34,7 +34,12 @@ final class JoinedProcess {
   private final String mark;
 
   /// @param id of the command's own
-  JoinedProcess(Engine engine, Containment containment, String taskId, String id, String daemonId) {
+  JoinedProcess(
+      ContainerdContainers engine,
+      Containment containment,
+      String taskId,
+      String id,
+      String daemonId) {
     this.containment = containment;
     this.engine = engine;
     process = ProcessRequest.newBuilder().setContainerId(taskId).setExecId(id).build();
@@ -42,7 +47,7 @@ final class JoinedProcess {
   }
 
   /// @param directory for the output meanwhile
-  Execution run(List<String> command, Path directory, Duration timeout) throws IOException {
+  CommandResult run(List<String> command, Path directory, Duration timeout) throws IOException {
     var spec = OciSpec.joined(engine.spec(process.getContainerId()), command, mark);
     var output = Files.createTempFile(directory, "probe", null);
     var cutter = Thread.ofVirtual().name("probe-output").start(() -> keepShort(output));
@@ -53,7 +58,7 @@ final class JoinedProcess {
           ExecRequest.newBuilder().setStdout(output.toString()).setStderr(output.toString()));
       var tree = new ProcessTree(mark, null);
       var timedOut = false;
-      var code = Exit.LOST_CODE;
+      var code = ExitStatus.LOST_CODE;
       try {
         engine.start(process);
         code = engine.await(process, timeout).getExitStatus();
@@ -72,7 +77,7 @@ final class JoinedProcess {
         }
         engine.leave(process);
       }
-      return new Execution(code, timedOut, beginning(output));
+      return new CommandResult(code, timedOut, beginning(output));
     } finally {
       cutter.interrupt();
       Files.deleteIfExists(output);
@@ -91,8 +96,8 @@ final class JoinedProcess {
     while (!Thread.currentThread().isInterrupted()) {
       LockSupport.parkNanos(CUT_PERIOD.toNanos());
       try (var file = FileChannel.open(output, StandardOpenOption.WRITE)) {
-        if (file.size() > Execution.OUTPUT_BYTES_MAX) {
-          file.truncate(Execution.OUTPUT_BYTES_MAX);
+        if (file.size() > CommandResult.OUTPUT_BYTES_MAX) {
+          file.truncate(CommandResult.OUTPUT_BYTES_MAX);
         }
       } catch (IOException e) {
         // Deleted: the command has ended.
@@ -103,7 +108,8 @@ final class JoinedProcess {
 
   private static String beginning(Path output) throws IOException {
     try (var in = Files.newInputStream(output)) {
-      return new String(in.readNBytes(Execution.OUTPUT_BYTES_MAX), StandardCharsets.UTF_8).strip();
+      return new String(in.readNBytes(CommandResult.OUTPUT_BYTES_MAX), StandardCharsets.UTF_8)
+          .strip();
     }
   }
 }

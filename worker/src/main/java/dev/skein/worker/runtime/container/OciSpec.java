@@ -12,12 +12,12 @@ import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Provisions.Network;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources.Network;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.oci.Confinement;
-import dev.skein.worker.runtime.oci.Init;
+import dev.skein.worker.runtime.oci.InitProgram;
 import dev.skein.worker.runtime.oci.OciJson;
+import dev.skein.worker.runtime.oci.SecurityProfile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -150,7 +150,7 @@ final class OciSpec {
     var spec = OciJson.base();
     spec.addProperty("hostname", HostFiles.hostname(task.id(), container(task), network));
     fill(spec.getAsJsonObject("process"), task, user);
-    Confinement.apply(container(task), spec);
+    SecurityProfile.apply(container(task), spec);
     if (container(task).getShmSize() > 0) {
       // The last size counts.
       OciJson.mountOptions(spec, "/dev/shm").add("size=" + container(task).getShmSize());
@@ -192,7 +192,8 @@ final class OciSpec {
     process.add("user", account(user));
     var container = container(task);
     process.addProperty("terminal", container.getTty());
-    process.add("args", array(container.getInit() ? Init.around(task.command()) : task.command()));
+    process.add(
+        "args", array(container.getInit() ? InitProgram.around(task.command()) : task.command()));
     process.add(
         "env",
         array(task.env().entrySet().stream().map(e -> e.getKey() + "=" + e.getValue()).toList()));

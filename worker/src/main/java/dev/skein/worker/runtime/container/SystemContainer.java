@@ -12,7 +12,7 @@ import dev.skein.proto.v1.TmpfsOption;
 import dev.skein.proto.v1.TmpfsOptions;
 import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Provisions.Bind;
+import dev.skein.worker.runtime.StartResources.Bind;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.oci.OciJson;
 import java.io.IOException;

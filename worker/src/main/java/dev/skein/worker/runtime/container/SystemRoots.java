@@ -23,7 +23,10 @@ import java.util.Map;
 /// directory of the container's overlayfs. No container can put a link in that place. Any other
 /// root is set aside when its task ends. Thread-safe; calls block.
 record SystemRoots(
-    Engine engine, VolumeStore volumes, TaskServices services, Map<String, ContainerTask> tasks) {
+    ContainerdContainers engine,
+    VolumeStore volumes,
+    TaskServices services,
+    Map<String, ContainerTask> tasks) {
 
   /// Takes the volume of a task's kept root, if it has one.
   void prepare(TaskSpec spec, UnpackedImage image) throws IOException, RuntimeRejection {

@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.log;
 
-import dev.skein.host.file.SetAside;
+import dev.skein.host.file.Quarantine;
 import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -53,16 +53,16 @@ final class ArrivalIndex {
     }
     try {
       if (!Files.isRegularFile(file) || Files.size(file) > FILE_BYTES_MAX) {
-        SetAside.move(file, "it is no file of at most " + FILE_BYTES_MAX + " bytes");
+        Quarantine.move(file, "it is no file of at most " + FILE_BYTES_MAX + " bytes");
         return new long[0];
       }
       var all = read(0);
       if (all.length == 0 || isIntact(all)) {
         return all;
       }
-      SetAside.move(file, "its times and offsets do not ascend");
+      Quarantine.move(file, "its times and offsets do not ascend");
     } catch (IOException e) {
-      SetAside.move(file, e.toString());
+      Quarantine.move(file, e.toString());
     }
     return new long[0];
   }

@@ -26,7 +26,7 @@ final class StreamCursor implements AutoCloseable {
 
   private final LogStream stream;
   private final StreamLog log;
-  private final Arrivals arrivals = new Arrivals();
+  private final ArrivalCache arrivals = new ArrivalCache();
   private ByteBuffer buffer = ByteBuffer.allocate(0);
   private volatile @Nullable FileChannel channel;
   private volatile boolean closed;

@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.log;
 
-import dev.skein.host.file.Holes;
-import dev.skein.host.libc.CallFailed;
+import dev.skein.host.file.HolePuncher;
+import dev.skein.host.libc.SystemCallException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 /// The task writes the file itself, so its output neither blocks nor gets lost without a daemon.
 /// Lines have no timestamps; instead the daemon regularly records the file's length
 /// ([ArrivalIndex]). A line's time is that of the first record that covers its end: never early,
-/// and at most [LogKeeper#NOTE_PERIOD] late while the daemon runs. Output from a time without a
+/// and at most [LogRotator#NOTE_PERIOD] late while the daemon runs. Output from a time without a
 /// daemon gets the file's modification time.
 ///
 /// When the file exceeds the policy's limit, its head is returned to the file system as a hole.
@@ -139,11 +139,11 @@ final class StreamLog {
         return;
       }
       try {
-        Holes.punch(file, newHead);
+        HolePuncher.punch(file, newHead);
         index.moveHead(newHead);
         rewrites++;
         return;
-      } catch (CallFailed e) {
+      } catch (SystemCallException e) {
         LOG.warn("{}: truncating the log, as its file system cannot drop its head", file, e);
       }
     }
@@ -182,7 +182,7 @@ final class StreamLog {
         truncations,
         rewrites,
         from,
-        new Arrivals(index.read(from)),
+        new ArrivalCache(index.read(from)),
         observedAt);
   }
 
@@ -201,6 +201,6 @@ final class StreamLog {
       int truncations,
       int rewrites,
       int fromPair,
-      Arrivals fresh,
+      ArrivalCache fresh,
       Instant at) {}
 }

@@ -69,7 +69,8 @@ final class Seccomp {
     var results = new ArrayList<Boolean>();
     if (rule.get(name) instanceof JsonObject filter) {
       texts(filter, "caps").forEach(each -> results.add(capabilities.contains(each)));
-      texts(filter, "minKernel").forEach(version -> results.add(Host.hasKernel(version)));
+      texts(filter, "minKernel")
+          .forEach(version -> results.add(HostCapabilities.hasKernel(version)));
       if (!texts(filter, "arches").isEmpty()) {
         results.add(texts(filter, "arches").contains(GO_NAME));
       }

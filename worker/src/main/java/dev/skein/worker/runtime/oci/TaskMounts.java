@@ -10,8 +10,8 @@ import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Volume;
-import dev.skein.worker.runtime.Provisions.Bind;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources.Bind;
 import dev.skein.worker.volume.store.CopyUp;
 import dev.skein.worker.volume.store.FileSystemSource;
 import dev.skein.worker.volume.store.SeedImage;
@@ -151,7 +151,7 @@ public final class TaskMounts {
         .forEach(wanted::add);
     overrides.forEach(bind -> wanted.add(asMount(bind)));
     if (container.getInit()) {
-      wanted.add(asMount(Init.bind()));
+      wanted.add(asMount(InitProgram.bind()));
     }
     var byTarget = new LinkedHashMap<Path, MountSpec>();
     wanted.forEach(mount -> byTarget.putLast(Path.of(mount.getTarget()).normalize(), mount));
@@ -231,7 +231,7 @@ public final class TaskMounts {
             : "rprivate";
     options.add(given.getPropagation().isEmpty() ? usual : given.getPropagation());
     if (mount.getReadOnly() && !given.getReadOnlyNonRecursive() && Files.isDirectory(source)) {
-      if (Host.hasKernel(RECURSIVE_READ_ONLY)) {
+      if (HostCapabilities.hasKernel(RECURSIVE_READ_ONLY)) {
         options.add("rro");
       } else if (given.getReadOnlyForceRecursive()) {
         throw new RuntimeRejection("bind-recursive=readonly needs Linux " + RECURSIVE_READ_ONLY);

@@ -1,10 +1,10 @@
 package dev.skein.worker.runtime.process;
 
 import dev.skein.host.cgroup.ProcessTree;
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
-import dev.skein.worker.runtime.Execution;
+import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.TaskRuntime;
 import java.io.IOException;
 import java.io.InputStream;
@@ -36,7 +36,7 @@ final class JoinedCommand {
 
   /// The beginning of the output. The rest is read and dropped, so that the command can go on.
   private String read() {
-    var kept = new byte[Execution.OUTPUT_BYTES_MAX];
+    var kept = new byte[CommandResult.OUTPUT_BYTES_MAX];
     var length = 0;
     try (InputStream in = process.getInputStream()) {
       while (length < kept.length) {
@@ -53,15 +53,15 @@ final class JoinedCommand {
     return new String(kept, 0, length, StandardCharsets.UTF_8).strip();
   }
 
-  Execution await(Duration timeout) throws IOException, InterruptedException {
+  CommandResult await(Duration timeout) throws IOException, InterruptedException {
     try {
       var ended = process.waitFor(timeout.toNanos(), TimeUnit.NANOSECONDS);
       // Also kills leftovers of an ended command, which would add up with each probe. An open
       // output doesn't reveal them, because Java may close it at the end.
       kill();
       return ended
-          ? new Execution(process.exitValue(), false, outputAfterTheEnd())
-          : new Execution(KILLED_CODE, true, outputAfterTheEnd());
+          ? new CommandResult(process.exitValue(), false, outputAfterTheEnd())
+          : new CommandResult(KILLED_CODE, true, outputAfterTheEnd());
     } catch (InterruptedException e) {
       kill();
       throw e;
@@ -77,7 +77,7 @@ final class JoinedCommand {
   }
 
   private void kill() throws IOException {
-    if (!Awaiting.until(TaskRuntime.KILL_TIMEOUT, () -> !tree.kill())) {
+    if (!Polling.until(TaskRuntime.KILL_TIMEOUT, () -> !tree.kill())) {
       throw new IOException("its processes do not die of SIGKILL: they are stuck in the kernel");
     }
   }

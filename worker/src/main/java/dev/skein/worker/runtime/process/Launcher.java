@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.process;
 
 import dev.skein.host.cgroup.Containment;
 import dev.skein.host.file.FileTree;
-import dev.skein.host.file.SetAside;
+import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.Priority;
 import dev.skein.model.AtomicFile;
 import dev.skein.worker.runtime.TaskDirectory;
@@ -49,7 +49,7 @@ final class Launcher {
       exec "$@"
       """;
 
-  private final Tools tools;
+  private final LaunchTools tools;
   private final Path script;
   private final String daemonId;
   private final String path;
@@ -57,7 +57,7 @@ final class Launcher {
 
   /// Copies the script to the runtime's directory. Replaces it and never overwrites it, because
   /// running shells have it open.
-  Launcher(Tools tools, ProcessRuntimeConfig config, UserAccount self) throws IOException {
+  Launcher(LaunchTools tools, ProcessRuntimeConfig config, UserAccount self) throws IOException {
     this.tools = tools;
     this.daemonId = config.daemonId();
     this.self = self;
@@ -67,7 +67,7 @@ final class Launcher {
     var directory = config.directory();
     script = directory.resolve("supervise.sh");
     var next = directory.resolve("supervise.sh.next");
-    SetAside.unlessFile(script);
+    Quarantine.unlessFile(script);
     FileTree.delete(next);
     try (var source = Objects.requireNonNull(Launcher.class.getResourceAsStream("supervise.sh"))) {
       Files.copy(source, next);
@@ -99,7 +99,7 @@ final class Launcher {
     command.add(Integer.toString(cgroups.size()));
     cgroups.forEach(cgroup -> command.add(cgroup.toString()));
     command.add(workdir.toString());
-    command.addAll(OwnNetwork.enter(directory, tools.shell()));
+    command.addAll(TaskNamespaces.enter(directory, tools.shell()));
     var builder = builder(command, environment(spec, account), account, spec.command(), false);
     return await(Priority.start(builder), spec.id());
   }
@@ -124,7 +124,7 @@ final class Launcher {
     command.add(Integer.toString(cgroups.size()));
     cgroups.forEach(cgroup -> command.add(cgroup.toString()));
     command.add(workdir.toString());
-    command.addAll(OwnNetwork.enter(directory, tools.shell()));
+    command.addAll(TaskNamespaces.enter(directory, tools.shell()));
     var environment = environment(spec, account);
     environment.putAll(marks);
     return builder(command, environment, account, program, terminal);

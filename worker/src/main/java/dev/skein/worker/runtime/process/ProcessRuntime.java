@@ -1,20 +1,20 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.host.cgroup.CgroupFeature;
 import dev.skein.host.cgroup.Containment;
 import dev.skein.host.cgroup.Containments;
-import dev.skein.host.cgroup.Feature;
 import dev.skein.host.cgroup.ProcessTree;
-import dev.skein.host.file.SetAside;
+import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.Priority;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
-import dev.skein.worker.runtime.Execution;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.SpecFile;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.SupervisingRuntime;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskServices;
@@ -46,23 +46,23 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
   private static final String JOINED_BY = "SKEIN_PROBE_DAEMON";
 
   private final String daemonId;
-  private final Tools tools;
+  private final LaunchTools tools;
   private final UserAccount self;
   private final Containment containment;
   private final Launcher launcher;
-  private final SpecCheck specCheck;
+  private final ProcessSpecCheck specCheck;
 
-  private ProcessRuntime(ProcessRuntimeConfig config, Tools tools, TaskServices services)
+  private ProcessRuntime(ProcessRuntimeConfig config, LaunchTools tools, TaskServices services)
       throws IOException {
     super(services);
     daemonId = config.daemonId();
     this.tools = tools;
     self = UserAccount.self();
     containment = services.containment();
-    SetAside.unlessDirectory(services.tasksDirectory());
+    Quarantine.unlessDirectory(services.tasksDirectory());
     launcher = new Launcher(tools, config, self);
     specCheck =
-        new SpecCheck(
+        new ProcessSpecCheck(
             containment.features(),
             Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8")));
   }
@@ -73,7 +73,7 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
   /// @param clock dates log lines
   public static ProcessRuntime open(ProcessRuntimeConfig config, InstantSource clock)
       throws IOException {
-    var tools = Tools.find();
+    var tools = LaunchTools.find();
     var containment =
         config.cgroups()
             ? Containments.detect(config.daemonId())
@@ -96,19 +96,23 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
   public RuntimeDescription describe() {
     var features = new ArrayList<>(containment.features());
     features.add(userFeature());
-    features.add(new Feature(Feature.EXIT_NOTICE, true, services.watcher().description()));
-    features.add(new Feature(Feature.LOG_ROTATION, true, "the oldest part is dropped"));
+    features.add(
+        new CgroupFeature(CgroupFeature.EXIT_NOTICE, true, services.watcher().description()));
+    features.add(new CgroupFeature(CgroupFeature.LOG_ROTATION, true, "the oldest part is dropped"));
     return new RuntimeDescription("", features);
   }
 
-  private Feature userFeature() {
+  private CgroupFeature userFeature() {
     if (self.uid() != 0) {
-      return new Feature(
-          Feature.USER, false, "only as uid " + self.uid() + ": the daemon does not run as root");
+      return new CgroupFeature(
+          CgroupFeature.USER,
+          false,
+          "only as uid " + self.uid() + ": the daemon does not run as root");
     }
     return tools.setpriv() == null
-        ? new Feature(Feature.USER, false, "setpriv is missing: install the package util-linux")
-        : new Feature(Feature.USER, true, "setpriv");
+        ? new CgroupFeature(
+            CgroupFeature.USER, false, "setpriv is missing: install the package util-linux")
+        : new CgroupFeature(CgroupFeature.USER, true, "setpriv");
   }
 
   @Override
@@ -148,14 +152,15 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
   }
 
   private RunningTask start(
-      TaskSpec spec, Provisions.@Nullable Network network, UserAccount account) throws IOException {
+      TaskSpec spec, StartResources.@Nullable Network network, UserAccount account)
+      throws IOException {
     var directory = services.directory(spec.id());
     if (directory.started().isPresent()) {
       throw new IOException("task " + spec.id() + " was started before");
     }
     new SpecFile(services.bootId(), spec).write(directory.spec());
     if (network != null) {
-      OwnNetwork.note(directory, network);
+      TaskNamespaces.note(directory, network);
     }
     var log = services.follow(spec);
     try {
@@ -177,7 +182,7 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
 
   @Override
   public Map<String, RunningTask> adopt() throws IOException {
-    var adopted = new Adoption(services).run();
+    var adopted = new TaskAdoption(services).run();
     removeLater(adopted.leftovers());
     // Commands that a killed daemon had joined to its tasks are useless now and may hang for ever.
     new ProcessTree(JOINED_BY + "=" + daemonId, null).kill();
@@ -191,7 +196,7 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
   }
 
   @Override
-  public Execution exec(String taskId, List<String> command, Duration timeout)
+  public CommandResult exec(String taskId, List<String> command, Duration timeout)
       throws RuntimeRejection, IOException, InterruptedException {
     var mark = Containment.mark(daemonId, taskId);
     var spec = findRunning(taskId).spec();

@@ -4,7 +4,7 @@ import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.StartedTask;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
@@ -126,18 +126,18 @@ final class SupervisedTask extends StartedTask {
     }
   }
 
-  private Exit result(boolean ownEnd, String lostReason, String left) {
+  private ExitStatus result(boolean ownEnd, String lostReason, String left) {
     try {
       var code = ownEnd ? directory.exitCode() : OptionalInt.empty();
       var oomKilled = services.containment().oomKilled(id());
       var result =
           code.isPresent()
-              ? Exit.of(code.getAsInt(), oomKilled, directory.exitedAt())
-              : Exit.lost(lostReason, oomKilled, services.clock().instant());
+              ? ExitStatus.of(code.getAsInt(), oomKilled, directory.exitedAt())
+              : ExitStatus.lost(lostReason, oomKilled, services.clock().instant());
       return left.isEmpty() ? result : result.withMessage(result.message() + left);
     } catch (IOException e) {
       LOG.warn("the exit code of task {} is lost: {}", id(), e.getMessage());
-      return Exit.lost(e.getMessage() + left, false, services.clock().instant());
+      return ExitStatus.lost(e.getMessage() + left, false, services.clock().instant());
     }
   }
 }

@@ -93,11 +93,11 @@ public record UserAccount(int uid, int gid, String home, boolean known) {
         return Optional.of(fields);
       }
     }
-    var getent = Tools.find("getent");
+    var getent = LaunchTools.find("getent");
     if (getent.isEmpty()) {
       return Optional.empty();
     }
-    var line = Tools.firstLine(List.of(getent.get().toString(), database, "--", key));
+    var line = LaunchTools.firstLine(List.of(getent.get().toString(), database, "--", key));
     var fields = List.of(line.split(":", -1));
     return fields.size() > 3 ? Optional.of(fields) : Optional.empty();
   }

@@ -9,8 +9,8 @@ import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.VmSpec;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,13 +32,13 @@ public record CloudInitDisk(
     ContainerSpec spec,
     VmSpec vm,
     Map<String, String> env,
-    List<Provisions.Bind> files,
+    List<StartResources.Bind> files,
     List<GuestCard> cards) {
   /// The type and the data of a public key, among its options and its comment.
   private static final Pattern KEY = Pattern.compile("[\\w@.-]+ +AAAA[A-Za-z0-9+/=]+");
 
   /// The seed of a task that starts.
-  public static CloudInitDisk of(TaskSpec task, Provisions given) {
+  public static CloudInitDisk of(TaskSpec task, StartResources given) {
     var options = Objects.requireNonNull(task.container(), "a machine has an image");
     var cards = given.network() == null ? List.<GuestCard>of() : given.network().cards();
     return new CloudInitDisk(

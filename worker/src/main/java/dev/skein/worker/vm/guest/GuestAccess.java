@@ -2,7 +2,7 @@ package dev.skein.worker.vm.guest;
 
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecConfig;
-import dev.skein.worker.runtime.Execution;
+import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.UserCommand;
 import java.io.IOException;
@@ -47,17 +47,17 @@ public final class GuestAccess implements AutoCloseable {
   }
 
   /// Runs a health check's command.
-  public Execution exec(List<String> command, Duration timeout)
+  public CommandResult exec(List<String> command, Duration timeout)
       throws RuntimeRejection, IOException, InterruptedException {
     try (var running = start(command, List.of())) {
       running.endInput();
       var outcome = running.outcome(timeout);
       if (outcome == null) {
-        return new Execution(GuestCommand.KILLED, true, "");
+        return new CommandResult(GuestCommand.KILLED, true, "");
       }
       var output = outcome.out().concat(outcome.err());
-      var kept = output.substring(0, Math.min(output.size(), Execution.OUTPUT_BYTES_MAX));
-      return new Execution(outcome.code(), false, kept.toStringUtf8().strip());
+      var kept = output.substring(0, Math.min(output.size(), CommandResult.OUTPUT_BYTES_MAX));
+      return new CommandResult(outcome.code(), false, kept.toStringUtf8().strip());
     }
   }
 

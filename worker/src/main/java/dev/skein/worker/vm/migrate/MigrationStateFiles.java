@@ -21,14 +21,14 @@ final class MigrationStateFiles {
 
   /// @param stage never RELEASED: that is SENDING with the machine's hold, which is durable
   /// @param peer the other node's data path address
-  record Note(MigrationState.Stage stage, String jobId, String peer) {
+  record StateFile(MigrationState.Stage stage, String jobId, String peer) {
     MigrationState custody() {
       return new MigrationState(stage, jobId);
     }
   }
 
   private final Path directory;
-  private final Map<String, Note> byTask = new ConcurrentHashMap<>();
+  private final Map<String, StateFile> byTask = new ConcurrentHashMap<>();
 
   MigrationStateFiles(Path directory) {
     this.directory = directory;
@@ -41,7 +41,8 @@ final class MigrationStateFiles {
     try (var files = Files.newDirectoryStream(directory)) {
       for (var file : files) {
         try {
-          var note = new Gson().fromJson(new String(CheckedFile.read(file), UTF_8), Note.class);
+          var note =
+              new Gson().fromJson(new String(CheckedFile.read(file), UTF_8), StateFile.class);
           byTask.put(file.getFileName().toString(), note);
         } catch (IOException e) {
           LOG.warn("the note of a migration is lost: {}", e.getMessage());
@@ -51,15 +52,15 @@ final class MigrationStateFiles {
     }
   }
 
-  Map<String, Note> all() {
+  Map<String, StateFile> all() {
     return Map.copyOf(byTask);
   }
 
-  @Nullable Note of(String taskId) {
+  @Nullable StateFile of(String taskId) {
     return byTask.get(taskId);
   }
 
-  synchronized void put(String taskId, Note note) throws IOException {
+  synchronized void put(String taskId, StateFile note) throws IOException {
     Files.createDirectories(directory);
     CheckedFile.write(directory.resolve(taskId), new Gson().toJson(note).getBytes(UTF_8), false);
     byTask.put(taskId, note);

@@ -80,7 +80,7 @@ final class MigrationTarget implements AutoCloseable {
     var attached = parts.network().attach(task.network());
     ports = attached.ports();
     var arrival =
-        new VmRuntime.Arrival(staging, offer.getDisksMap(), offer.getSeed().toByteArray());
+        new VmRuntime.IncomingVm(staging, offer.getDisksMap(), offer.getSeed().toByteArray());
     var machine = fetched.receive(task.spec(), task.provisions(attached), arrival);
     var qmp = machine.qmp();
     streams.add(qmp.listen(events)::run);

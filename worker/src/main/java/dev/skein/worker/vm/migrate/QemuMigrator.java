@@ -16,7 +16,7 @@ import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.VmRuntime;
-import dev.skein.worker.vm.migrate.MigrationStateFiles.Note;
+import dev.skein.worker.vm.migrate.MigrationStateFiles.StateFile;
 import dev.skein.worker.volume.job.MigrationState;
 import dev.skein.worker.volume.job.MigrationState.Action;
 import dev.skein.worker.volume.job.MigrationState.Event;
@@ -230,7 +230,8 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
                     "an earlier migration of the machine has not ended on this node");
               }
               var made = new MigrationSource(parts, job, machine, volumes);
-              stateFiles.put(id, new Note(Stage.SENDING, job.getId(), order.getTargetDataAddr()));
+              stateFiles.put(
+                  id, new StateFile(Stage.SENDING, job.getId(), order.getTargetDataAddr()));
               return made;
             });
     departures.put(job.getId(), departure);
@@ -281,7 +282,9 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
 
   @Override
   public Object awaitCalm(String taskId) throws InterruptedException {
-    for (Note note; (note = stateFiles.of(taskId)) != null && machine(taskId) != null; pause()) {
+    for (StateFile note;
+        (note = stateFiles.of(taskId)) != null && machine(taskId) != null;
+        pause()) {
       var departure = departures.get(note.jobId());
       if (custody(taskId).stage() != Stage.RELEASED
           && (departure == null || !departure.isFinishing())) {
@@ -334,7 +337,7 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
     busy.exclusively(
         id,
         () -> {
-          stateFiles.put(id, new Note(Stage.WAITING, job.getId(), ""));
+          stateFiles.put(id, new StateFile(Stage.WAITING, job.getId(), ""));
           try {
             landing.receive(staging, progress);
             return id;
@@ -353,7 +356,7 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
       throw new IOException(RESTARTED);
     }
     var ports = landing.awaitGuest(parts.machines().machine(job.getTaskId()));
-    stateFiles.put(job.getTaskId(), new Note(Stage.COMPLETE, job.getId(), ""));
+    stateFiles.put(job.getTaskId(), new StateFile(Stage.COMPLETE, job.getId(), ""));
     return ports;
   }
 

@@ -3,7 +3,7 @@ package dev.skein.worker.volume.copy;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.libc.XxHash;
 import dev.skein.worker.transfer.TransferStream;
-import dev.skein.worker.volume.job.VolumeCopier.Hopeless;
+import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -134,7 +134,7 @@ final class BlockSync implements AutoCloseable {
             file.seek(number * PAGE_BYTES);
             file.write(page);
           } catch (IOException e) {
-            throw new Hopeless("the disk cannot store the copy: " + e.getMessage());
+            throw new PermanentFailure("the disk cannot store the copy: " + e.getMessage());
           }
         }
         file.setLength(size);

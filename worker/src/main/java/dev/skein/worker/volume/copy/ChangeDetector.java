@@ -5,7 +5,7 @@ import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
 import dev.skein.host.libc.XxHash;
 import dev.skein.host.process.ProcFs;
-import dev.skein.worker.volume.job.VolumeCopier.Hopeless;
+import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -126,7 +126,7 @@ class ChangeDetector extends OutputStream {
     }
     entry.write(bytes, start, from + count - start);
     if (entry.size() > ENTRY_BYTES_MAX) {
-      throw new Hopeless("a path in the volume is too long");
+      throw new PermanentFailure("a path in the volume is too long");
     }
   }
 

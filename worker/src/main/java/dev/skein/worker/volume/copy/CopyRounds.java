@@ -7,7 +7,7 @@ import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.transfer.Transfers;
-import dev.skein.worker.volume.job.VolumeCopier.Hopeless;
+import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -121,7 +121,7 @@ final class CopyRounds {
             };
         volumes.put(volume, threads.submit(listing).get());
       } catch (ExecutionException e) {
-        throw e.getCause() instanceof Hopeless hopeless
+        throw e.getCause() instanceof PermanentFailure hopeless
             ? hopeless
             : RsyncReceiver.broken(source, e);
       }
@@ -132,7 +132,7 @@ final class CopyRounds {
     var lacking = sum(changes -> changes.lacking);
     var free = Files.getFileStore(staging).getUsableSpace();
     if (lacking > free) {
-      throw new Hopeless(
+      throw new PermanentFailure(
           "there is no room for the data: it needs %d MiB, and %d MiB are free"
               .formatted(Math.ceilDiv(lacking, 1 << 20), free >> 20));
     }
@@ -158,7 +158,7 @@ final class CopyRounds {
       FileTree.syncFileSystem(staging);
       synced.get();
     } catch (ExecutionException e) {
-      throw new Hopeless("the disk cannot store the copy: " + e.getMessage());
+      throw new PermanentFailure("the disk cannot store the copy: " + e.getMessage());
     }
   }
 
@@ -194,7 +194,9 @@ final class CopyRounds {
     try (var link = transfers.link(source, request(volume).setPages(true).build())) {
       return BlockSync.update(staging.resolve(volume), names, link, compared);
     } catch (ExecutionException e) {
-      throw e.getCause() instanceof Hopeless hopeless ? hopeless : RsyncReceiver.broken(source, e);
+      throw e.getCause() instanceof PermanentFailure hopeless
+          ? hopeless
+          : RsyncReceiver.broken(source, e);
     }
   }
 
@@ -209,7 +211,7 @@ final class CopyRounds {
       difference = rsync(request.setDryRun(true), List.of(), _ -> {});
     }
     if (!difference.isEmpty()) {
-      throw new Hopeless(
+      throw new PermanentFailure(
           "the copy of %s differs from the volume even after copying it again (%s): stop what writes to its directory on the source, such as a program of the machine or a bind mount"
               .formatted(volume, difference));
     }

@@ -3,7 +3,7 @@ package dev.skein.worker.volume.copy;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.VolumeRequest;
-import dev.skein.worker.volume.job.VolumeCopier.Hopeless;
+import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
@@ -26,9 +26,9 @@ final class Rsync {
 
   private Rsync() {}
 
-  static String program() throws Hopeless {
+  static String program() throws PermanentFailure {
     return Programs.find("rsync")
-        .orElseThrow(() -> new Hopeless("rsync is missing: install the package rsync"))
+        .orElseThrow(() -> new PermanentFailure("rsync is missing: install the package rsync"))
         .toString();
   }
 

@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.copy;
 
-import dev.skein.worker.volume.job.VolumeCopier.Hopeless;
+import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.LongConsumer;
@@ -65,12 +65,12 @@ final class RsyncOutput {
   ///
   /// @param live whether tasks may change files under it
   /// @throws Hopeless if it never will
-  boolean succeeded(int exitCode, boolean live) throws Hopeless {
+  boolean succeeded(int exitCode, boolean live) throws PermanentFailure {
     if (!lasting.isEmpty()) {
-      throw new Hopeless(lasting);
+      throw new PermanentFailure(lasting);
     }
     if (PARTIAL.contains(exitCode) && !live) {
-      throw new Hopeless(failure(exitCode));
+      throw new PermanentFailure(failure(exitCode));
     }
     return exitCode == 0 || PARTIAL.contains(exitCode);
   }

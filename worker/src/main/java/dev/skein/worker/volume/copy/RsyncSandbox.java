@@ -1,7 +1,7 @@
 package dev.skein.worker.volume.copy;
 
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
 import java.io.Closeable;
@@ -68,7 +68,7 @@ final class RsyncSandbox {
       Libc.call("syscall", SYS_MOUNT_SETATTR, 0, "/", AT_RECURSIVE, set, set.byteSize());
       Libc.call("syscall", SYS_MOUNT_SETATTR, 0, directory, 0, clear, clear.byteSize());
       return true;
-    } catch (CallFailed e) {
+    } catch (SystemCallException e) {
       if (e.errno() != ENOSYS) {
         throw e;
       }

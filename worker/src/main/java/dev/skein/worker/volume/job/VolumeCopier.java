@@ -33,10 +33,10 @@ public interface VolumeCopier {
       throws IOException, InterruptedException;
 
   /// A failure that ends the job at once, such as a full disk.
-  final class Hopeless extends IOException {
+  final class PermanentFailure extends IOException {
     private static final long serialVersionUID = 1;
 
-    public Hopeless(String message) {
+    public PermanentFailure(String message) {
       super(message);
     }
   }

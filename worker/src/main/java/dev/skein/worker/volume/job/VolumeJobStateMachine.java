@@ -216,7 +216,8 @@ final class VolumeJobStateMachine {
                         step -> !complete || (step != JobStep.PULL && step != JobStep.RESTORE)));
         case VolumeJobEvent.Inspected(var volumes) -> inspected(volumes);
         case VolumeJobEvent.Failed(IOException cause)
-            when state.started == JobStep.PULL && !(cause instanceof VolumeCopier.Hopeless) ->
+            when state.started == JobStep.PULL
+                && !(cause instanceof VolumeCopier.PermanentFailure) ->
             awaitSource(String.valueOf(cause.getMessage()));
         case VolumeJobEvent.Failed(var cause) -> fail(cause);
         case VolumeJobEvent.Aborted() -> {

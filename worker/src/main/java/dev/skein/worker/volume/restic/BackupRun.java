@@ -86,7 +86,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
         return upload(passes, time);
       } catch (LocalCopy.Impossible e) {
         prepareInPlace(passes, e);
-      } catch (VolumeUsers.Disturbed | VolumeUsers.Overrun e) {
+      } catch (VolumeUsers.TaskChangedException | VolumeUsers.PauseTimeoutException e) {
         if (tries >= FREEZES_MAX) {
           var causes =
               Stream.concat(Stream.of(e.getMessage()), passes.getFirst().warning().stream());

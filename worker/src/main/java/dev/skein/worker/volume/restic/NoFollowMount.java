@@ -1,7 +1,7 @@
 package dev.skein.worker.volume.restic;
 
-import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -34,7 +34,7 @@ record NoFollowMount(Path path, int descriptor) implements Closeable {
       Libc.call("syscall", SYS_MOUNT_SETATTR, tree, "", AT_EMPTY_PATH, set, set.byteSize());
       return new NoFollowMount(
           Path.of("/proc/%d/fd/%d".formatted(ProcessHandle.current().pid(), tree)), tree);
-    } catch (CallFailed e) {
+    } catch (SystemCallException e) {
       Libc.attempt("close", tree);
       if (!IMPOSSIBLE.contains(e.errno())) {
         throw new IOException("cannot read " + directory + ": " + Libc.describe(e.errno()), e);

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.process.Programs;
 import dev.skein.model.RepositoryCheck;
-import dev.skein.model.RepositoryPlace;
+import dev.skein.model.RepositoryLocation;
 import dev.skein.proto.v1.RepositoryAccess;
 import dev.skein.proto.v1.RepositorySpec;
 import dev.skein.proto.v1.VolumeProgress;
@@ -113,9 +113,9 @@ final class Restic implements AutoCloseable {
     environment.putAll(Map.of("TZ", "UTC", "TMPDIR", cache.toString(), "RESTIC_PROGRESS_FPS", "1"));
     var trust =
         inMemory((spec.getTrust().replace("\uFEFF", "").replace("\r", "") + "\n").getBytes(UTF_8));
-    switch (RepositoryPlace.parse(spec.getUrl())) {
-      case RepositoryPlace.Directory _ -> {}
-      case RepositoryPlace.Sftp(var user, var host, var port) -> {
+    switch (RepositoryLocation.parse(spec.getUrl())) {
+      case RepositoryLocation.Directory _ -> {}
+      case RepositoryLocation.Sftp(var user, var host, var port) -> {
         var key = inMemory(RepositoryCheck.sshKey(access.getKeys()).getBytes(UTF_8));
         var ssh = program("ssh", "openssh-client");
         sshLog = inMemory(new byte[0]);
@@ -128,7 +128,7 @@ final class Restic implements AutoCloseable {
             """
                 .formatted(ssh, sshLog, key, trust, port, user, host));
       }
-      case RepositoryPlace.S3 _ -> {
+      case RepositoryLocation.S3 _ -> {
         environment.putAll(RepositoryCheck.s3Variables(access.getKeys()));
         if (!spec.getTrust().isEmpty()) {
           command.add("--cacert=" + trust);

@@ -77,7 +77,7 @@ public final class ResticBackups implements BackupEngine {
     ResticProcess.Watch stopLimit =
         _ -> {
           if (clock.instant().isAfter(end)) {
-            throw new VolumeUsers.Overrun("started again", limit);
+            throw new VolumeUsers.PauseTimeoutException("started again", limit);
           }
         };
     var isFinishing = job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;

@@ -44,19 +44,19 @@ record VolumeUsers(
   private static final int OUTPUT_BYTES_MAX = 600;
 
   /// The volumes may have changed during a freeze. Another one may succeed.
-  static final class Disturbed extends IOException {
+  static final class TaskChangedException extends IOException {
     private static final long serialVersionUID = 1;
 
-    Disturbed() {
+    TaskChangedException() {
       super("a container with the volume started or stopped during the freeze, or did not freeze");
     }
   }
 
   /// The work did not end within the time for which tasks may be frozen or stopped.
-  static final class Overrun extends IOException {
+  static final class PauseTimeoutException extends IOException {
     private static final long serialVersionUID = 1;
 
-    Overrun(String released, Duration limit) {
+    PauseTimeoutException(String released, Duration limit) {
       super(
           "the tasks were %s after the limit of %s, before the changed files were read: raise --backup-pause-limit, or use the consistency command"
               .formatted(released, GoDuration.format(limit.toNanos())));
@@ -69,7 +69,8 @@ record VolumeUsers(
     void run(ResticProcess.Watch watch) throws IOException, InterruptedException;
   }
 
-  /// Throws [Disturbed] unless nothing could write to the volumes during all of the work.
+  /// Throws [TaskChangedException] unless nothing could write to the volumes during all of the
+  /// work.
   void whileFrozen(Duration limit, Frozen work) throws IOException, InterruptedException {
     var freezes = new CopyOnWriteArrayList<Freezer.Freeze>();
     // The timer thaws them even if the work hangs.
@@ -83,12 +84,14 @@ record VolumeUsers(
         var id = container.id();
         freezes.add(machines.has(id) ? machines.freeze(id, limit) : containers.freeze(id, limit));
         if (over.isDone()) {
-          throw new Overrun("thawed", limit);
+          throw new PauseTimeoutException("thawed", limit);
         }
       }
       for (var freeze : freezes) {
         if (!freeze.settle()) {
-          throw over.isDone() ? new Overrun("thawed", limit) : new Disturbed();
+          throw over.isDone()
+              ? new PauseTimeoutException("thawed", limit)
+              : new TaskChangedException();
         }
       }
       ResticProcess.Watch watch =
@@ -98,9 +101,9 @@ record VolumeUsers(
               holds &= freeze.holds();
             }
             if (over.isDone() && !freezes.isEmpty()) {
-              throw new Overrun("thawed", limit);
+              throw new PauseTimeoutException("thawed", limit);
             } else if (!holds) {
-              throw new Disturbed();
+              throw new TaskChangedException();
             }
           };
       work.run(watch);
@@ -189,7 +192,7 @@ record VolumeUsers(
         if (container.isPresent()) {
           running.put(id, container.get());
         } else if (!containers.access().processes(id).isEmpty()) {
-          throw new Disturbed();
+          throw new TaskChangedException();
         }
       }
     }

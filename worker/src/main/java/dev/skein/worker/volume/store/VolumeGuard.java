@@ -60,7 +60,7 @@ public final class VolumeGuard {
   ///
   /// @param containers those that had it
   /// @param replicas those that left with it, as `db.1`
-  record Departure(
+  record MovedAway(
       String target, long restoreIndex, List<String> containers, List<String> replicas) {
     byte[] bytes() {
       return new Gson().toJson(this).getBytes(StandardCharsets.UTF_8);
@@ -185,11 +185,11 @@ public final class VolumeGuard {
     return root.resolve(MOVED).resolve(name).resolve("departure");
   }
 
-  private @Nullable Departure departure(String name) throws IOException {
+  private @Nullable MovedAway departure(String name) throws IOException {
     var file = departureFile(name);
     return Files.exists(file)
         ? new Gson()
-            .fromJson(new String(CheckedFile.read(file), StandardCharsets.UTF_8), Departure.class)
+            .fromJson(new String(CheckedFile.read(file), StandardCharsets.UTF_8), MovedAway.class)
         : null;
   }
 
@@ -198,7 +198,7 @@ public final class VolumeGuard {
   void created(String name) throws IOException {
     var left = departure(name);
     if (left != null && restoreIndex <= left.restoreIndex) {
-      var rest = new Departure(left.target, left.restoreIndex, List.of(), left.replicas);
+      var rest = new MovedAway(left.target, left.restoreIndex, List.of(), left.replicas);
       CheckedFile.write(departureFile(name), rest.bytes(), true);
     } else {
       forgetDeparture(name);

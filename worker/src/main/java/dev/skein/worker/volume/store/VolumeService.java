@@ -15,7 +15,7 @@ import dev.skein.proto.v1.VolumeUsage;
 import dev.skein.proto.v1.VolumeUser;
 import dev.skein.proto.v1.VolumeUsers;
 import dev.skein.proto.v1.VolumesGrpc;
-import dev.skein.worker.local.Calls;
+import dev.skein.worker.local.BlockingCalls;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -52,33 +52,33 @@ public final class VolumeService extends VolumesGrpc.VolumesImplBase {
 
   @Override
   public void create(CreateVolumeRequest request, StreamObserver<Volume> caller) {
-    Calls.answer(
+    BlockingCalls.answer(
         caller,
         () -> {
           try {
             return store.create(request);
           } catch (VolumeGuard.Refusal e) {
-            throw Calls.conflict(String.valueOf(e.getMessage()));
+            throw BlockingCalls.conflict(String.valueOf(e.getMessage()));
           }
         });
   }
 
   @Override
   public void get(VolumeRef request, StreamObserver<Volume> caller) {
-    Calls.answer(caller, () -> store.get(request.getName()));
+    BlockingCalls.answer(caller, () -> store.get(request.getName()));
   }
 
   @Override
   public void list(VolumeQuery query, StreamObserver<VolumeList> caller) {
     var asks = query.getFiltersList().stream().anyMatch(it -> it.getName().equals("dangling"));
-    Calls.answer(
+    BlockingCalls.answer(
         caller,
         () -> find(filter(query, LIST_FILTERS, asks ? needed() : Set.of()), query.getUsage()));
   }
 
   @Override
   public void remove(VolumeRef request, StreamObserver<Empty> caller) {
-    Calls.perform(
+    BlockingCalls.perform(
         caller,
         () -> {
           var name = request.getName();
@@ -87,19 +87,19 @@ public final class VolumeService extends VolumesGrpc.VolumesImplBase {
           }
           var users = store.removeUnlessUsed(name);
           if (!users.isEmpty()) {
-            throw Calls.conflict("remove " + name + ": volume is in use - " + users);
+            throw BlockingCalls.conflict("remove " + name + ": volume is in use - " + users);
           }
         });
   }
 
   @Override
   public void prune(VolumeQuery query, StreamObserver<PrunedVolumes> caller) {
-    Calls.answer(caller, () -> pruned(query));
+    BlockingCalls.answer(caller, () -> pruned(query));
   }
 
   @Override
   public void listUsers(Empty request, StreamObserver<VolumeUsers> caller) {
-    Calls.answer(caller, () -> users(store.names()));
+    BlockingCalls.answer(caller, () -> users(store.names()));
   }
 
   private VolumeUsers users(List<String> names) {
@@ -123,7 +123,7 @@ public final class VolumeService extends VolumesGrpc.VolumesImplBase {
             .map(VolumeUser::getUser)
             .toList();
     if (!users.isEmpty()) {
-      throw Calls.conflict(
+      throw BlockingCalls.conflict(
           "remove %1$s: volume is in use by %2$s; to delete its data, remove the service, or scale it to 0 and run \"skein volume rm --ignore-services %1$s\""
               .formatted(name, String.join(", ", users)));
     }

@@ -304,7 +304,7 @@ public final class VolumeStaging {
             var containers =
                 Stream.concat(store.users(name).stream(), guard.oneOffs(name).stream());
             var departure =
-                new VolumeGuard.Departure(
+                new VolumeGuard.MovedAway(
                     order.getTargetName(), guard.restoreIndex(), containers.toList(), replicas);
             disk.write(guard.departureFile(name), departure.bytes());
             setAside(job, name);

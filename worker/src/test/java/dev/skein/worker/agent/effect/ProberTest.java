@@ -13,7 +13,7 @@ import dev.skein.worker.agent.SimulatedRuntime;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
-import dev.skein.worker.runtime.Execution;
+import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -110,8 +110,8 @@ final class ProberTest {
           private int probes;
 
           @Override
-          public Execution exec(String taskId, List<String> command, java.time.Duration limit) {
-            return new Execution(0, probes++ == 0, "");
+          public CommandResult exec(String taskId, List<String> command, java.time.Duration limit) {
+            return new CommandResult(0, probes++ == 0, "");
           }
 
           @Override
@@ -186,10 +186,10 @@ final class ProberTest {
   @Test
   void aCommandIsHealthyWhenItExitsWith0() throws Exception {
     assertThat(probe("CMD", "true").healthy()).isTrue();
-    runtime.execEnds("t1", new Execution(2, false, "no database"));
+    runtime.execEnds("t1", new CommandResult(2, false, "no database"));
     assertThat(probe("CMD-SHELL", "check"))
         .isEqualTo(new TaskEvent.Probed(false, "exit code 2: no database"));
-    runtime.execEnds("t1", new Execution(137, true, "waiting"));
+    runtime.execEnds("t1", new CommandResult(137, true, "waiting"));
     assertThat(probe("CMD", "check").output()).isEqualTo("check took longer than 30 s: waiting");
   }
 

@@ -13,7 +13,7 @@ import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.TaskStateMachine;
 import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.secret.MemoryDirectories;
 import dev.skein.worker.secret.TaskFiles;
@@ -44,7 +44,7 @@ final class TaskRunnerTest {
   private final Map<String, TaskEvent> events = new ConcurrentHashMap<>();
   private final Semaphore told = new Semaphore(0);
   private final Semaphore begun = new Semaphore(0);
-  private final BlockingQueue<CompletableFuture<Exit>> stopping = new LinkedBlockingQueue<>();
+  private final BlockingQueue<CompletableFuture<ExitStatus>> stopping = new LinkedBlockingQueue<>();
   private final CountDownLatch go = new CountDownLatch(1);
 
   private WorkerTask task(String id) {
@@ -70,8 +70,9 @@ final class TaskRunnerTest {
     }
 
     @Override
-    public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
-      var exit = new CompletableFuture<Exit>();
+    public CompletableFuture<ExitStatus> stop(
+        String taskId, @Nullable Signal signal, Duration grace) {
+      var exit = new CompletableFuture<ExitStatus>();
       stopping.add(exit);
       begun.release();
       return exit;
@@ -160,10 +161,10 @@ final class TaskRunnerTest {
       for (var i = 0; i < EXTRA; i++) {
         begun.acquire();
         assertThat(stopping).hasSizeLessThanOrEqualTo(TaskRunner.STOPS_MAX);
-        stopping.take().complete(Exit.of(0, false, Instant.EPOCH));
+        stopping.take().complete(ExitStatus.of(0, false, Instant.EPOCH));
       }
       begun.acquire(TaskRunner.STOPS_MAX);
-      stopping.forEach(each -> each.complete(Exit.of(0, false, Instant.EPOCH)));
+      stopping.forEach(each -> each.complete(ExitStatus.of(0, false, Instant.EPOCH)));
     }
     assertThat(events).hasSize(TaskRunner.STOPS_MAX + EXTRA);
   }

@@ -5,13 +5,13 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.TextFormat;
 import dev.skein.containerd.CreateLeaseRequest;
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
@@ -107,8 +107,8 @@ public final class ContainerLab {
     void run() throws Exception;
   }
 
-  private Engine engine() {
-    return new Engine(config().sockets(), "skein-" + daemonId, _ -> {});
+  private ContainerdContainers engine() {
+    return new ContainerdContainers(config().sockets(), "skein-" + daemonId, _ -> {});
   }
 
   public List<String> containers() throws IOException {
@@ -162,10 +162,10 @@ public final class ContainerLab {
   }
 
   public RunningTask run(TaskSpec spec) throws Exception {
-    return run(spec, Provisions.of(null));
+    return run(spec, StartResources.of(null));
   }
 
-  public RunningTask run(TaskSpec spec, Provisions given) throws Exception {
+  public RunningTask run(TaskSpec spec, StartResources given) throws Exception {
     return prepare(spec, progress -> {}).start(given);
   }
 
@@ -200,7 +200,7 @@ public final class ContainerLab {
     }
   }
 
-  public static Exit exitOf(RunningTask task) throws Exception {
+  public static ExitStatus exitOf(RunningTask task) throws Exception {
     return task.exit().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 
@@ -224,7 +224,7 @@ public final class ContainerLab {
 
   public static void await(Check check) throws Exception {
     var held =
-        Awaiting.until(
+        Polling.until(
             LIMIT,
             () -> {
               try {

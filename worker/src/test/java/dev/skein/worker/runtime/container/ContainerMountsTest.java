@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.overlay.wiring.Uplinks;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.volume.store.FileSystemSource;
 import dev.skein.worker.volume.store.StagedMounts;
@@ -247,8 +247,8 @@ class ContainerMountsTest {
             "stat -c %d /v /sys; grep node /etc/hosts");
     var namespace = Namespace.create(lab.directory.resolve("apart"));
     try {
-      var network = new Provisions.Network(namespace.file(), List.of(), List.of());
-      ContainerLab.exitOf(lab.run(task, Provisions.of(network)));
+      var network = new StartResources.Network(namespace.file(), List.of(), List.of());
+      ContainerLab.exitOf(lab.run(task, StartResources.of(network)));
       assertThat(lab.lines("apart"))
           .hasSize(3)
           .doesNotHaveDuplicates()
@@ -289,7 +289,7 @@ class ContainerMountsTest {
     var prepared = lab.prepare(task, _ -> {});
     Files.createSymbolicLink(
         lab.directoryOf("full").path().resolve("exit.next"), Path.of("/dev/full"));
-    assertThat(ContainerLab.exitOf(prepared.start(Provisions.of(null))).code()).isEqualTo(3);
+    assertThat(ContainerLab.exitOf(prepared.start(StartResources.of(null))).code()).isEqualTo(3);
     lab.runtime().remove("full");
   }
 
@@ -337,9 +337,9 @@ class ContainerMountsTest {
             linked,
             "hostname: 'box' mounts {type: MOUNT_TYPE_TMPFS target: '/var/run'}",
             "cat /run/secrets/a /etc/hostname; stat -fc %T /run");
-    var binds = List.of(new Provisions.Bind(secret, "/run/secrets/a", true));
+    var binds = List.of(new StartResources.Bind(secret, "/run/secrets/a", true));
     try {
-      ContainerLab.exitOf(lab.run(task, Provisions.of(null).and(Map.of(), binds)));
+      ContainerLab.exitOf(lab.run(task, StartResources.of(null).and(Map.of(), binds)));
       assertThat(lab.lines("linked")).containsExactly("told", "box", "tmpfs");
     } finally {
       lab.runtime().remove("linked");

@@ -9,10 +9,10 @@ import dev.skein.host.net.Namespace;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Execution;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -198,8 +198,8 @@ class ContainerRuntimeTest {
   void theUsageOfAContainerWithItsOwnNetworkHasItsTraffic() throws Exception {
     var namespace = Namespace.create(lab.directory.resolve("linked"));
     try {
-      var network = new Provisions.Network(namespace.file(), List.of(), List.of());
-      lab.run(ContainerLab.task("linked", lab.image, "sleep", "1000"), Provisions.of(network));
+      var network = new StartResources.Network(namespace.file(), List.of(), List.of());
+      lab.run(ContainerLab.task("linked", lab.image, "sleep", "1000"), StartResources.of(network));
       var script =
           """
           ip link add eth0 up type veth peer name far; ip link set far up
@@ -246,7 +246,7 @@ class ContainerRuntimeTest {
             "sleep 900 & sleep 900; touch /went-on",
             "(trap '' INT; sleep 900; true); true",
             "sleep 900 & wait");
-    Function<String, Callable<Execution>> probe =
+    Function<String, Callable<CommandResult>> probe =
         script ->
             () ->
                 lab.runtime().exec("no-reaper", List.of("sh", "-c", script), Duration.ofSeconds(3));

@@ -7,9 +7,9 @@ import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
 import dev.skein.proto.v1.DriverConfig;
-import dev.skein.worker.runtime.Provisions;
-import dev.skein.worker.runtime.log.LogKeeper;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.log.LogPolicy;
+import dev.skein.worker.runtime.log.LogRotator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -169,7 +169,7 @@ class FullDiskTest {
     ContainerLab.exitOf(lab.run(spec));
     lab.runtime()
         .access()
-        .start(spec, lab.runtime().access().imageId(lab.image), Provisions.of(null), List.of());
+        .start(spec, lab.runtime().access().imageId(lab.image), StartResources.of(null), List.of());
     ContainerLab.exitOf(lab.runtime().access().find(id).orElseThrow());
     assertThat(lines(id)).containsExactly("run", "run");
     lab.runtime().remove(id);
@@ -180,7 +180,7 @@ class FullDiskTest {
     var directory = Files.createDirectory(disk().resolve("log"));
     var stderr = Files.createFile(directory.resolve("stderr"));
     var times = Files.createDirectory(disk().resolve("times"));
-    try (var keeper = new LogKeeper(LogPolicy.DEFAULT, InstantSource.system())) {
+    try (var keeper = new LogRotator(LogPolicy.DEFAULT, InstantSource.system())) {
       var log = keeper.follow(directory, times, DriverConfig.getDefaultInstance());
       fill();
       ContainerLab.await(() -> log.lostOutputWithin(Duration.ofHours(1)));
@@ -188,7 +188,7 @@ class FullDiskTest {
       Files.deleteIfExists(disk().resolve("filler"));
     }
 
-    try (var next = new LogKeeper(LogPolicy.DEFAULT, InstantSource.system())) {
+    try (var next = new LogRotator(LogPolicy.DEFAULT, InstantSource.system())) {
       next.follow(directory, times, DriverConfig.getDefaultInstance());
       ContainerLab.await(() -> Files.size(stderr) > 0);
     }

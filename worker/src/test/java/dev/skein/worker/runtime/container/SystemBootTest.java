@@ -8,8 +8,8 @@ import dev.skein.host.net.Namespace;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.sandbox.Layers;
 import java.nio.file.Files;
@@ -67,11 +67,11 @@ class SystemBootTest {
         TaskSpec.of(ID, List.of())
             .withContainer(ContainerOptions.of(spec))
             .withLimits(new Limits(0, 256L << 20, 0)),
-        new Provisions(
+        new StartResources(
             Map.of(),
             ByteString.EMPTY,
-            new Provisions.Network(namespace.file(), List.of(), List.of("10.9.9.1")),
-            List.of(new Provisions.Bind(secret, "/run/secrets/word", true))));
+            new StartResources.Network(namespace.file(), List.of(), List.of("10.9.9.1")),
+            List.of(new StartResources.Bind(secret, "/run/secrets/word", true))));
   }
 
   private String exec(String script) throws Exception {

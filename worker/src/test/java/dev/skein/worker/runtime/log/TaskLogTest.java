@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.log;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.proto.v1.DriverConfig;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -47,13 +47,13 @@ class TaskLogTest {
   private final AtomicReference<Instant> now = new AtomicReference<>(START);
   private Path log;
   private Path times;
-  private LogKeeper keeper;
+  private LogRotator keeper;
 
   @BeforeEach
   void open() throws Exception {
     log = Files.createDirectory(directory.resolve("log"));
     times = Files.createDirectory(directory.resolve("times"));
-    keeper = new LogKeeper(SMALL, now::get);
+    keeper = new LogRotator(SMALL, now::get);
   }
 
   @AfterEach
@@ -64,7 +64,7 @@ class TaskLogTest {
   /// With the usual policy instead of [#SMALL].
   private void keepMore() throws IOException {
     keeper.close();
-    keeper = new LogKeeper(LogPolicy.DEFAULT, now::get);
+    keeper = new LogRotator(LogPolicy.DEFAULT, now::get);
   }
 
   private void write(LogStream stream, String text) throws IOException {
@@ -350,7 +350,7 @@ class TaskLogTest {
     assertThat(lines.get(1)).isEqualTo("line " + (first + 1));
     assertThat(Files.size(times.resolve("stdout"))).isLessThan(ArrivalIndex.MAX_PAIRS * 16L);
 
-    var reopened = new LogKeeper(SMALL, InstantSource.system());
+    var reopened = new LogRotator(SMALL, InstantSource.system());
     assertThat(lines(reopened.ended(log, times), LogOptions.ALL)).isEqualTo(lines);
     reopened.close();
   }
@@ -481,8 +481,8 @@ class TaskLogTest {
         .containsExactly(START.plusSeconds(9));
   }
 
-  private static void await(Awaiting.Condition condition) throws IOException {
-    assertThat(Awaiting.until(LIMIT, condition)).as("within " + LIMIT).isTrue();
+  private static void await(Polling.Condition condition) throws IOException {
+    assertThat(Polling.until(LIMIT, condition)).as("within " + LIMIT).isTrue();
   }
 
   private static LogOptions tail(int lines) {

@@ -2,8 +2,8 @@ package dev.skein.worker.runtime.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.cgroup.CgroupFeature;
 import dev.skein.host.cgroup.Containments;
-import dev.skein.host.cgroup.Feature;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.LogEntry;
@@ -148,7 +148,7 @@ class AgentDeathTest {
       agent.destroyForcibly().waitFor();
       assertThat(runtime.adopt()).containsOnlyKeys("t0");
       assertThat(runtime.describe().features())
-          .anyMatch(it -> it.name().equals(Feature.MEMORY_LIMIT) && !it.enforced());
+          .anyMatch(it -> it.name().equals(CgroupFeature.MEMORY_LIMIT) && !it.enforced());
       runtime.stop("t0", Signal.TERM, Duration.ofSeconds(20)).get(30, TimeUnit.SECONDS);
       runtime.remove("t0");
       assertThat(

@@ -4,7 +4,7 @@ import com.google.gson.Gson;
 import com.google.protobuf.Message;
 import dev.skein.host.process.OomScore;
 import dev.skein.model.Defaults;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogPolicy;
 import java.io.IOException;
@@ -37,7 +37,7 @@ final class AgentProcess {
       runtime.adopt();
       for (var i = 3; i < args.length; i++) {
         var spec = TaskSpec.of("t" + (i - 3), List.of("sh", "-c", args[i]));
-        runtime.prepare(spec).start(Provisions.of(null));
+        runtime.prepare(spec).start(StartResources.of(null));
       }
       System.out.println("ready");
       new CountDownLatch(1).await();

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
 import dev.skein.host.process.Signal;
-import dev.skein.worker.runtime.Execution;
+import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.TaskSpec;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -22,7 +22,8 @@ class JoinedCommandTest {
 
   private static final Duration LONG = Duration.ofSeconds(60);
 
-  private static Execution exec(RuntimeLab lab, Duration timeout, String script) throws Exception {
+  private static CommandResult exec(RuntimeLab lab, Duration timeout, String script)
+      throws Exception {
     return lab.runtime().exec("task", List.of("sh", "-c", script), timeout);
   }
 
@@ -52,10 +53,10 @@ class JoinedCommandTest {
     try (var lab = new RuntimeLab(cgroups)) {
       lab.shell("task", "sleep 100");
       var failed = exec(lab, LONG, "echo one; echo two >&2; exit 3");
-      assertThat(failed).isEqualTo(new Execution(3, false, "one\ntwo"));
+      assertThat(failed).isEqualTo(new CommandResult(3, false, "one\ntwo"));
       var wordy = exec(lab, LONG, "head -c 1000000 /dev/zero | tr '\\0' x");
       assertThat(wordy.code()).isZero();
-      assertThat(wordy.output()).hasSize(Execution.OUTPUT_BYTES_MAX);
+      assertThat(wordy.output()).hasSize(CommandResult.OUTPUT_BYTES_MAX);
       assertThat(lab.runtime().exec("task", List.of("/no/such/program"), LONG).code())
           .isEqualTo(127);
     }
@@ -92,7 +93,7 @@ class JoinedCommandTest {
       lab.shell("task", "exec sleep 100");
       var pids = Files.createTempFile("skein-probe", ".pids");
       var ran = exec(lab, LONG, "sh -c 'echo $$ >>%s; exec sleep 100' & echo done".formatted(pids));
-      assertThat(ran).isEqualTo(new Execution(0, false, "done"));
+      assertThat(ran).isEqualTo(new CommandResult(0, false, "done"));
       RuntimeLab.await(() -> alive(pids).isEmpty());
       Files.delete(pids);
     }

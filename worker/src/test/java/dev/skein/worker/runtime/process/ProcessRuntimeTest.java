@@ -3,15 +3,15 @@ package dev.skein.worker.runtime.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.host.cgroup.Feature;
+import dev.skein.host.cgroup.CgroupFeature;
 import dev.skein.host.cgroup.Limits;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
-import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -101,7 +101,7 @@ class ProcessRuntimeTest {
       var task = lab.shell("session", "trap; cat /proc/self/status; kill -KILL 0");
       // Killing its own process group does not reach the supervisor, so the code is known.
       assertThat(RuntimeLab.exitOf(task))
-          .extracting(Exit::code, Exit::lost)
+          .extracting(ExitStatus::code, ExitStatus::lost)
           .containsExactly(137, false);
       assertThat(lab.lines("session"))
           .contains("SigBlk:\t0000000000000000")
@@ -252,7 +252,7 @@ class ProcessRuntimeTest {
       var adopted = lab.runtime().stop("orphan", Signal.CONT, Duration.ofSeconds(20));
       var exit = adopted.get(30, TimeUnit.SECONDS);
       assertThat(exit.lost()).isTrue();
-      assertThat(exit.code()).isEqualTo(Exit.LOST_CODE);
+      assertThat(exit.code()).isEqualTo(ExitStatus.LOST_CODE);
       assertThat(exit.message()).contains("its supervisor was killed");
     }
   }
@@ -269,7 +269,8 @@ class ProcessRuntimeTest {
     try (var lab = new RuntimeLab(true)) {
       var spec = TaskSpec.of("ended", List.of("sh", "-c", "echo out; echo err >&2; exit 42"));
       var given =
-          new Provisions(Map.of("PORT", "80"), ByteString.copyFromUtf8("noted"), null, List.of());
+          new StartResources(
+              Map.of("PORT", "80"), ByteString.copyFromUtf8("noted"), null, List.of());
       var task = lab.runtime().prepare(spec).start(given);
       lab.runtime().close();
       RuntimeLab.await(() -> ProcFs.stat(task.pid()).isEmpty());
@@ -301,7 +302,7 @@ class ProcessRuntimeTest {
     try (var lab = new RuntimeLab(true)) {
       var description = lab.runtime().describe();
       assertThat(description.features())
-          .anyMatch(it -> it.name().equals(Feature.MEMORY_LIMIT) && it.enforced());
+          .anyMatch(it -> it.name().equals(CgroupFeature.MEMORY_LIMIT) && it.enforced());
 
       var hungry =
           lab.run(

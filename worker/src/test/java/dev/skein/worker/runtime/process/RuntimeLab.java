@@ -3,12 +3,12 @@ package dev.skein.worker.runtime.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.host.cgroup.Containment;
-import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
-import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -67,14 +67,14 @@ final class RuntimeLab implements AutoCloseable {
   }
 
   RunningTask run(TaskSpec spec) throws Exception {
-    return runtime.prepare(spec).start(Provisions.of(null));
+    return runtime.prepare(spec).start(StartResources.of(null));
   }
 
   RunningTask shell(String id, String script) throws Exception {
     return run(TaskSpec.of(id, List.of("sh", "-c", script)));
   }
 
-  static Exit exitOf(@Nullable RunningTask task) throws Exception {
+  static ExitStatus exitOf(@Nullable RunningTask task) throws Exception {
     return Objects.requireNonNull(task).exit().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 
@@ -98,7 +98,7 @@ final class RuntimeLab implements AutoCloseable {
 
   static void await(Check check) throws Exception {
     assertThat(
-            Awaiting.until(
+            Polling.until(
                 LIMIT,
                 () -> {
                   try {
@@ -165,7 +165,7 @@ final class RuntimeLab implements AutoCloseable {
     }
     assertThat(processes()).isEmpty();
     runtime.close();
-    assertThat(Awaiting.until(LIMIT, () -> supervisors().isEmpty())).isTrue();
+    assertThat(Polling.until(LIMIT, () -> supervisors().isEmpty())).isTrue();
     assertThat(cgroups(daemonId)).isEmpty();
     assertThat(directory.resolve("tasks")).isEmptyDirectory();
     for (var left : List.of("tasks", "supervise.sh", "")) {

@@ -164,7 +164,7 @@ class VolumeJobExecutorTest {
       try {
         var ending = endings.take();
         if (!ending.isEmpty()) {
-          throw ending.equals("full") ? new Hopeless(ending) : new IOException(ending);
+          throw ending.equals("full") ? new PermanentFailure(ending) : new IOException(ending);
         }
         Files.createDirectories(staging.resolve("db/_data"));
         CheckedFile.write(staging.resolve("db/volume"), new byte[0], false);

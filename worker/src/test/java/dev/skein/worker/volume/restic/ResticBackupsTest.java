@@ -17,8 +17,8 @@ import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.testing.ReleaseOnly;
-import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.sandbox.Server;
 import java.io.IOException;
@@ -91,7 +91,7 @@ class ResticBackupsTest {
         ContainerLab.script(
             id, containers.image, mount.formatted(name, "a") + mount.formatted(name, "b"), WRITER);
     var metadata = AssignedTask.newBuilder().setServiceName("db").build().toByteString();
-    var task = containers.run(spec, new Provisions(Map.of(), metadata, null, List.of()));
+    var task = containers.run(spec, new StartResources(Map.of(), metadata, null, List.of()));
     ContainerLab.await(() -> Files.exists(lab.data(name + "-b").resolve("n")));
     return task;
   }
@@ -223,7 +223,7 @@ class ResticBackupsTest {
                 users.whileFrozen(
                     Duration.ofMinutes(1),
                     _ -> containers.runtime().stop("limit", Signal.KILL, Duration.ZERO).join()))
-        .isInstanceOf(VolumeUsers.Disturbed.class);
+        .isInstanceOf(VolumeUsers.TaskChangedException.class);
     assertThat(task.exit().get().signal()).isEqualTo(Signal.KILL);
 
     writer("adopted", "adopted");
@@ -562,7 +562,7 @@ class ResticBackupsTest {
             + " target: '/b'}, {type: MOUNT_TYPE_VOLUME target: '/empty'}]";
     containers.run(
         ContainerLab.script("part", containers.image, mounts, "echo rows >/b/n; exec sleep 999"),
-        new Provisions(Map.of(), ByteString.EMPTY, null, List.of()));
+        new StartResources(Map.of(), ByteString.EMPTY, null, List.of()));
     var users = command(lab.order(BACKUP_CONSISTENCY_COMMAND, "part").getJobBuilder(), "true");
     ContainerLab.await(() -> !users.uncovered().isEmpty());
     assertThat(users.uncovered()).singleElement().asString().contains("volume at /b: " + advice);

@@ -1,0 +1,31 @@
+package dev.skein.host.process;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
+
+/// Waits for kernel changes that cause no notification, for example a cgroup becoming empty.
+public final class Polling {
+
+  private static final long STEP_NANOS = 1_000_000;
+
+  private Polling() {}
+
+  /// Checks `condition` every millisecond for at most `limit`; false when it never held.
+  public static boolean until(Duration limit, Condition condition) throws IOException {
+    for (var left = Math.max(1, limit.toMillis()); left > 0; left--) {
+      if (condition.holds()) {
+        return true;
+      }
+      LockSupport.parkNanos(STEP_NANOS);
+    }
+    return condition.holds();
+  }
+
+  /// A condition to wait for.
+  @FunctionalInterface
+  public interface Condition {
+    /// Whether it holds now.
+    boolean holds() throws IOException;
+  }
+}

@@ -1,0 +1,73 @@
+package dev.skein.ingress.kernel;
+
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// A node at one end of the [Tunnel].
+///
+/// @param address the node's address, as endpoints name it
+/// @param dataAddress where it sends and receives VXLAN
+/// @param index below [#INDEXES], unique on this node
+
+record TunnelPeer(InetAddress address, InetAddress dataAddress, int index) {
+  static final int INDEXES = 0x1000;
+
+  /// Avoids the bits that Kubernetes (0xc000) and Tailscale (0xff0000) read in every packet's mark.
+  static final int FIRST_MARK = 0x5300_0000;
+
+  /// Further nodes are reached through the proxy: the kernel searches routing rules one by one.
+  private static final int PEERS_MAX = 256;
+
+  private static final int FIRST_ZONE = 0x5000;
+
+  /// Numbers the IPv4 nodes, this one first. An index follows from the address's last bits, so open
+  /// connections keep their way when nodes come and go or the daemon restarts.
+  ///
+  /// @param members the data path address of each node, by its address
+  static List<TunnelPeer> of(InetAddress self, Map<InetAddress, InetAddress> members) {
+    var others =
+        members.keySet().stream()
+            .filter(
+                each -> each instanceof Inet4Address && members.get(each) instanceof Inet4Address)
+            .sorted(Comparator.comparing(InetAddress::getHostAddress));
+    var taken = new HashSet<Integer>();
+    var peers = new ArrayList<TunnelPeer>();
+    for (var address :
+        Stream.concat(Stream.of(self), others).distinct().limit(PEERS_MAX).toList()) {
+      int index = Math.floorMod(ByteBuffer.wrap(address.getAddress()).getInt(), INDEXES);
+      while (!taken.add(index)) {
+        index = (index + 1) % INDEXES;
+      }
+      peers.add(
+          new TunnelPeer(
+              address, members.get(address) instanceof Inet4Address data ? data : address, index));
+    }
+    return List.copyOf(peers);
+  }
+
+  String host() {
+    return address.getHostAddress();
+  }
+
+  /// Marks the packets for this node, and numbers the routing table that takes them there.
+  int mark() {
+    return FIRST_MARK + index;
+  }
+
+  /// The conntrack zone of the connections that come from this node.
+  int zone() {
+    return FIRST_ZONE + index;
+  }
+
+  String mac() {
+    return "02:fe:" + HexFormat.ofDelimiter(":").formatHex(address.getAddress());
+  }
+}

@@ -1,0 +1,81 @@
+package dev.skein.node.address;
+
+import dev.skein.api.http.ApiException;
+import dev.skein.model.Cidr;
+import dev.skein.model.Defaults;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.InitRequest;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Checks the network settings of `swarm init`. The limits are Docker's.
+public final class DataPathRules {
+  private static final int SUBNET_MAX = 29;
+  private static final int PORT_MIN = 1024;
+  private static final int PORT_MAX = 49_151;
+
+  private DataPathRules() {}
+
+  /// A cluster with only these settings.
+  ///
+  /// @throws ApiException 400 if a setting is invalid
+  public static Cluster.Builder of(InitRequest request) {
+    var port = request.getDataPathPort();
+    if (port != 0 && (port < PORT_MIN || port > PORT_MAX)) {
+      throw refused("DataPathPort %d is not between %d and %d".formatted(port, PORT_MIN, PORT_MAX));
+    }
+    var size = request.getSubnetSize() == 0 ? Defaults.SUBNET_SIZE : request.getSubnetSize();
+    if (size < 1 || size > SUBNET_MAX) {
+      throw refused("SubnetSize %d is not between 1 and %d".formatted(size, SUBNET_MAX));
+    }
+    var pools = new ArrayList<Cidr>();
+    for (var text :
+        request.getDefaultAddrPoolCount() == 0
+            ? List.of(Defaults.ADDRESS_POOL)
+            : request.getDefaultAddrPoolList()) {
+      pools.add(pool(text.strip(), size, pools));
+    }
+    return Cluster.newBuilder()
+        .addAllDefaultAddrPool(pools.stream().map(Cidr::toString).toList())
+        .setSubnetSize(size)
+        .setDataPathPort(port == 0 ? Defaults.DATA_PATH_PORT : port);
+  }
+
+  private static Cidr pool(String text, int size, List<Cidr> others) {
+    Cidr pool;
+    try {
+      pool = Cidr.parse(text);
+    } catch (IllegalArgumentException e) {
+      throw refused("DefaultAddrPool: " + e.getMessage());
+    }
+    if (!pool.isIpv4()) {
+      throw refused("DefaultAddrPool: %s is no range of IPv4 addresses".formatted(text));
+    }
+    if (size < pool.prefixLength()) {
+      throw refused("DefaultAddrPool: %s has no subnet of size /%d".formatted(text, size));
+    }
+    for (var other : others) {
+      if (pool.overlaps(other)) {
+        throw refused("DefaultAddrPool: %s overlaps %s".formatted(text, other));
+      }
+    }
+    return pool;
+  }
+
+  /// Resolves `--data-path-addr`, an IP address or an interface; empty stays empty.
+  ///
+  /// @throws ApiException 400 if it is neither
+  public static String address(String given) {
+    try {
+      return given.isEmpty() ? "" : NodeAddresses.resolve("", given).advertiseHost();
+    } catch (ApiException e) {
+      throw refused(
+          "DataPathAddr \"%s\" is neither an IP address nor an interface with one address"
+              .formatted(given));
+    }
+  }
+
+  private static ApiException refused(String message) {
+    return new ApiException(400, message);
+  }
+}

@@ -1,0 +1,172 @@
+package dev.skein.overlay.dns;
+
+import dev.skein.model.NumericAddress;
+import dev.skein.model.Ports;
+import dev.skein.overlay.table.Overlay;
+import dev.skein.proto.v1.NetworkEndpoint;
+import dev.skein.proto.v1.NetworkService;
+import dev.skein.proto.v1.PortConfig;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.xbill.DNS.AAAARecord;
+import org.xbill.DNS.ARecord;
+import org.xbill.DNS.DClass;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.PTRRecord;
+import org.xbill.DNS.Record;
+import org.xbill.DNS.ReverseMap;
+import org.xbill.DNS.SRVRecord;
+import org.xbill.DNS.TextParseException;
+import org.xbill.DNS.Type;
+
+/// Answers one question from one network. Pure. An empty `Optional` means that the network does not
+/// have the name; an empty list, that the name has no record of the type now.
+final class NameResolver {
+
+  /// Short, so that caches follow readiness.
+  private static final long TTL_SECONDS = 5;
+
+  private static final String TASKS = "tasks.";
+
+  /// `_PORT._PROTOCOL.SERVICE` (RFC 2782), with the port's name or target number.
+  private static final Pattern PORT_OF_SERVICE = Pattern.compile("_([^.]+)\\._([^.]+)\\.(.+)");
+
+  private final Overlay overlay;
+  private final String asker;
+  private final Name owner;
+  private final int type;
+  private final String suffix;
+  private final boolean containers;
+
+  private NameResolver(Overlay overlay, String asker, Record question, boolean containers) {
+    this.asker = asker;
+    this.containers = containers;
+    this.overlay = overlay;
+    owner = question.getName();
+    type = question.getType();
+    suffix = "." + overlay.network().getSpec().getName().toLowerCase(Locale.ROOT);
+  }
+
+  /// The answer of the first network that has the name. One-off containers come after the services
+  /// and tasks of all networks, because any node can give them any name.
+  ///
+  /// @param asker the id of the task that asks
+  static Optional<List<Record>> answer(List<Overlay> networks, String asker, Record question) {
+    return Stream.of(false, true)
+        .flatMap(
+            containers ->
+                networks.stream().map(each -> new NameResolver(each, asker, question, containers)))
+        .flatMap(names -> names.lookUp().stream())
+        .findFirst()
+        .map(records -> records.stream().distinct().toList());
+  }
+
+  private Optional<List<Record>> lookUp() {
+    if (type == Type.PTR) {
+      return reverse();
+    }
+    var name = owner.toString(true).toLowerCase(Locale.ROOT);
+    var found = forward(name);
+    return found.isEmpty() && name.endsWith(suffix)
+        ? forward(name.substring(0, name.length() - suffix.length()))
+        : found;
+  }
+
+  private Optional<List<Record>> forward(String name) {
+    var port = PORT_OF_SERVICE.matcher(name);
+    var onePort = type == Type.SRV && port.matches();
+    var host = onePort ? port.group(3) : name;
+    var tasks = host.startsWith(TASKS);
+    var services = overlay.servicesNamed(tasks ? host.substring(TASKS.length()) : host);
+    if (services.isEmpty()) {
+      var endpoints = overlay.endpointsNamed(name).stream().filter(this::counts).toList();
+      return endpoints.isEmpty() ? Optional.empty() : Optional.of(records(addresses(endpoints)));
+    }
+    var records = new ArrayList<Record>();
+    for (var service : services) {
+      var self = overlay.endpoint(service, asker).filter(_ -> service.getAnswersEarly());
+      if (type == Type.SRV) {
+        service.getPortsList().stream()
+            .filter(each -> !onePort || matches(each, port.group(1), port.group(2)))
+            .forEach(each -> records.addAll(locations(service, each)));
+      } else if (tasks || service.getVirtualIpsCount() == 0) {
+        records.addAll(records(addresses(overlay.ready(service))));
+        records.addAll(records(addresses(self.stream().toList())));
+      } else if (self.isPresent()) {
+        // A health check must not pass because another replica answers, and programs bind to their
+        // own name.
+        records.addAll(records(addresses(List.of(self.get()))));
+      } else {
+        records.addAll(records(parsed(service.getVirtualIpsList())));
+      }
+    }
+    return Optional.of(records);
+  }
+
+  private boolean counts(NetworkEndpoint endpoint) {
+    return endpoint.getServiceId().isEmpty() == containers;
+  }
+
+  private static boolean matches(PortConfig port, String name, String protocol) {
+    return Ports.protocol(port).name().equalsIgnoreCase("protocol_" + protocol)
+        && (name.equalsIgnoreCase(port.getName())
+            || name.equals(Integer.toString(port.getTargetPort())));
+  }
+
+  private List<Record> locations(NetworkService service, PortConfig port) {
+    return overlay.ready(service).stream()
+        .flatMap(this::fullName)
+        .<Record>map(
+            task -> new SRVRecord(owner, DClass.IN, TTL_SECONDS, 0, 1, port.getTargetPort(), task))
+        .toList();
+  }
+
+  private Optional<List<Record>> reverse() {
+    return overlay.endpoints().stream()
+        .filter(this::counts)
+        .filter(
+            each ->
+                parsed(each.getAddressesList())
+                    .map(ReverseMap::fromAddress)
+                    .anyMatch(owner::equals))
+        .flatMap(this::fullName)
+        .findFirst()
+        .map(name -> List.of(new PTRRecord(owner, DClass.IN, TTL_SECONDS, name)));
+  }
+
+  /// `TASK.NETWORK`; none if DNS can't carry that name.
+  private Stream<Name> fullName(NetworkEndpoint endpoint) {
+    try {
+      return endpoint.getNamesCount() == 0
+          ? Stream.empty()
+          : Stream.of(Name.fromString(endpoint.getNames(0) + suffix, Name.root));
+    } catch (TextParseException e) {
+      return Stream.empty();
+    }
+  }
+
+  private List<Record> records(Stream<InetAddress> addresses) {
+    return addresses
+        .<Record>map(
+            address ->
+                address instanceof Inet4Address
+                    ? new ARecord(owner, DClass.IN, TTL_SECONDS, address)
+                    : new AAAARecord(owner, DClass.IN, TTL_SECONDS, address))
+        .filter(record -> type == Type.ANY || record.getType() == type)
+        .toList();
+  }
+
+  private static Stream<InetAddress> addresses(List<NetworkEndpoint> endpoints) {
+    return endpoints.stream().flatMap(endpoint -> parsed(endpoint.getAddressesList()));
+  }
+
+  private static Stream<InetAddress> parsed(List<String> addresses) {
+    return addresses.stream().flatMap(text -> NumericAddress.parse(text).stream());
+  }
+}

@@ -1,0 +1,42 @@
+package dev.skein.overlay.wiring;
+
+import dev.skein.host.process.IoRunnable;
+import java.io.IOException;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The last error of each part of a node's networks. Each is logged once. Thread-safe.
+final class NetworkErrors {
+
+  private static final Logger LOG = LoggerFactory.getLogger(NetworkErrors.class);
+
+  private final Map<String, String> byPart = new ConcurrentSkipListMap<>();
+
+  /// Runs a step and notes its outcome; false if it failed.
+  boolean attempt(String part, IoRunnable step) {
+    try {
+      step.run();
+      byPart.remove(part);
+      return true;
+    } catch (IOException | RuntimeException e) {
+      // Neither a bad entry of the table nor an odd listing may end the daemon.
+      var reason = String.valueOf(e.getMessage());
+      if (!reason.equals(byPart.put(part, reason))) {
+        LOG.warn("networks: {}: {}", part, reason);
+      }
+      return false;
+    }
+  }
+
+  /// Clears the problems of all parts whose names have this prefix.
+  void forget(String prefix) {
+    byPart.keySet().removeIf(part -> part.startsWith(prefix));
+  }
+
+  Map<String, String> all() {
+    return new TreeMap<>(byPart);
+  }
+}

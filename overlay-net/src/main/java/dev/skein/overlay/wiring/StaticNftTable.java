@@ -1,0 +1,99 @@
+package dev.skein.overlay.wiring;
+
+import dev.skein.host.net.Namespace;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// An nftables table that rarely changes, in the words of `nft`. Each change is one transaction
+/// that rewrites only the chains that differ. Not thread-safe.
+final class StaticNftTable {
+
+  private static final Pattern CHAIN = Pattern.compile("(?m)^\\s*chain ([\\w.-]+) \\{");
+
+  private final Namespace namespace;
+  private final String table;
+  private Map<String, Chain> applied = Map.of();
+
+  /// How the kernel lists what was applied; null until the first check after a change.
+  private @Nullable String listed;
+
+  /// @param hook such as `nat hook output priority -100`
+  record Chain(String hook, List<String> rules) {}
+
+  StaticNftTable(Namespace namespace, String name) {
+    this.namespace = namespace;
+    table = "inet " + name;
+  }
+
+  /// Makes the table hold these chains, by name.
+  void apply(Map<String, Chain> chains) throws IOException {
+    if (chains.equals(applied)) {
+      return;
+    }
+    var changed = new HashMap<>(chains);
+    changed.entrySet().removeAll(applied.entrySet());
+    listed = null;
+    try {
+      write(chains, changed, applied.keySet());
+    } catch (IOException e) {
+      // Somebody may have removed what the change builds on.
+      repair(chains);
+    }
+  }
+
+  /// Like [#apply], but looks at the kernel instead of trusting what was applied.
+  void repair(Map<String, Chain> chains) throws IOException {
+    var found = list();
+    if (!found.equals(listed) || !chains.equals(applied)) {
+      write(chains, chains, CHAIN.matcher(found).results().map(match -> match.group(1)).toList());
+      var written = list();
+      listed =
+          ruleCount(written) == chains.values().stream().mapToInt(chain -> chain.rules.size()).sum()
+              ? written
+              : null;
+    }
+  }
+
+  /// Shows whether somebody flushed the table between our writing and listing it.
+  private static long ruleCount(String listing) {
+    return listing.lines().filter(line -> line.matches("\t\t(?!type )\\S.*")).count();
+  }
+
+  private String list() {
+    try {
+      return namespace.run("nft", "list table " + table);
+    } catch (IOException e) {
+      // The table is gone. Any other cause makes the next write fail too.
+      return "";
+    }
+  }
+
+  private void write(Map<String, Chain> all, Map<String, Chain> changed, Collection<String> before)
+      throws IOException {
+    var script = new StringBuilder("add table " + table + "\n");
+    changed.forEach(
+        (name, chain) -> {
+          var target = table + " " + name;
+          script.append("add chain %s { type %s; policy accept; }\n".formatted(target, chain.hook));
+          script.append("flush chain %s\n".formatted(target));
+          chain.rules.forEach(rule -> script.append("add rule %s %s\n".formatted(target, rule)));
+        });
+    for (var verb : List.of("flush", "delete")) {
+      before.stream()
+          .filter(name -> !all.containsKey(name))
+          .forEach(name -> script.append("%s chain %s %s\n".formatted(verb, table, name)));
+    }
+    namespace.nft(script.toString());
+    applied = all;
+  }
+
+  void delete() throws IOException {
+    applied = Map.of();
+    namespace.nft("add table %1$s\ndelete table %1$s".formatted(table));
+  }
+}

@@ -1,0 +1,306 @@
+package dev.skein.worker.engine;
+
+import static dev.skein.worker.engine.RunOptions.require;
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.Empty;
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.Quarantine;
+import dev.skein.host.process.ProcFs;
+import dev.skein.model.Defaults;
+import dev.skein.model.Networks;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ContainerState;
+import dev.skein.proto.v1.Health;
+import dev.skein.proto.v1.HostConfig;
+import dev.skein.proto.v1.NetworkSettings;
+import dev.skein.worker.local.BlockingCalls;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.container.ContainerAccess;
+import dev.skein.worker.runtime.container.ContainerRuntime;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Containers that users make on this node, outside any service. Each has a file with what was
+/// asked for; the runtime knows whether it runs. In the file, `running` means that the container
+/// has been started and not tidied up, and `restarting` that it has to start again. Thread-safe:
+/// one container changes on one thread at a time.
+final class OneOffContainers {
+  private static final Logger LOG = LoggerFactory.getLogger(OneOffContainers.class);
+  private static final Pattern NAME = Pattern.compile("/[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}");
+  private static final int CONTAINERS_MAX = 1024;
+  private static final int CONFIG_BYTES_MAX = 256 << 10;
+
+  private final Path directory;
+  private final ContainerRuntime runtime;
+  private final OneOffNetworks networks;
+  private final ContainerEvents events;
+  private final Map<String, ContainerInfo> records = new ConcurrentHashMap<>();
+  private final Map<String, Health> health = new ConcurrentHashMap<>();
+  private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
+
+  /// A change of one container.
+  @FunctionalInterface
+  interface Change {
+    void apply(ContainerInfo container) throws IOException, RuntimeRejection, InterruptedException;
+  }
+
+  OneOffContainers(
+      Path directory, ContainerRuntime runtime, OneOffNetworks networks, ContainerEvents events) {
+    this.directory = directory;
+    this.runtime = runtime;
+    this.networks = networks;
+    this.events = events;
+    runtime.volumes().guard().setOneOffs(this::mounting);
+  }
+
+  private List<String> mounting(String volume) {
+    return records.values().stream()
+        .filter(each -> each.getMountsList().stream().anyMatch(at -> at.getName().equals(volume)))
+        .map(ContainerInfo::getId)
+        .toList();
+  }
+
+  /// Reads the files of an earlier daemon, and claims the networks of what ran then.
+  void load() throws IOException {
+    networks.bridges().load();
+    for (var container :
+        CheckedFile.readAll(directory, ContainerAccess::isOneOff, ContainerInfo::parseFrom)) {
+      locks.put(container.getId(), new ReentrantLock());
+      records.put(container.getId(), container);
+    }
+    records.values().stream().filter(OneOffContainers::holdsNetworks).forEach(networks::adopt);
+  }
+
+  static boolean holdsNetworks(ContainerInfo record) {
+    return record.getState().getRunning();
+  }
+
+  static ContainerInfo restarting(ContainerInfo record) {
+    var waiting = record.toBuilder();
+    waiting.getStateBuilder().setRunning(true).setRestarting(true);
+    return waiting.build();
+  }
+
+  /// See [NodeEngine#noteShutdown].
+  static void noteShutdown(Path directory, String id) {
+    var file = directory.resolve(id);
+    try {
+      var record = ContainerInfo.parseFrom(CheckedFile.read(file));
+      // The runtime may not have noticed yet that a container ended long ago.
+      if (holdsNetworks(record) && RestartPolicies.isSet(record.getHostConfig())) {
+        CheckedFile.write(file, restarting(record).toByteArray(), true);
+      }
+    } catch (IOException e) {
+      LOG.warn("container {} may not start after the boot: {}", id, e.getMessage());
+    }
+  }
+
+  Set<String> ids() {
+    return Set.copyOf(records.keySet());
+  }
+
+  /// The container with its present state.
+  Optional<ContainerInfo> find(String id) {
+    return Optional.ofNullable(records.get(id))
+        .map(record -> record.toBuilder().setState(state(record)).build());
+  }
+
+  /// The container as its file has it. Only for a [Change].
+  ContainerInfo record(String id) {
+    return requireNonNull(records.get(id));
+  }
+
+  private ContainerState state(ContainerInfo record) {
+    var state = ContainerInfos.state(runtime.access().find(record.getId()).orElse(null));
+    if (state.getRunning()) {
+      var known = health.get(record.getId());
+      return known == null ? state : state.toBuilder().setHealth(known).build();
+    }
+    // Why its latest start failed.
+    var ended =
+        state.toBuilder()
+            .mergeFrom(ContainerState.newBuilder().setError(record.getState().getError()).build());
+    // The file hears of an end a moment after the runtime.
+    var due =
+        holdsNetworks(record)
+            && state.getStatus().equals("exited")
+            && RestartPolicies.restarts(record, state.getExitCode());
+    return due || record.getState().getRestarting()
+        ? ended.setStatus("restarting").setRunning(true).setRestarting(true).build()
+        : ended.build();
+  }
+
+  /// Takes the result of a running container's health check, and returns whether its status is new.
+  boolean noteHealth(String id, Health now) {
+    var before = health.put(id, now);
+    return before == null || before.getStatus() != now.getStatus();
+  }
+
+  private static void checkName(String name) {
+    require(
+        NAME.matcher(name).matches(),
+        "invalid container name "
+            + name.substring(1)
+            + ": use up to 128 letters, digits, _ . and -");
+  }
+
+  void create(ContainerInfo request, Instant now) throws IOException, RuntimeRejection {
+    checkName(request.getName());
+    require(
+        request.getSerializedSize() <= CONFIG_BYTES_MAX,
+        "the container's options exceed " + CONFIG_BYTES_MAX + " bytes");
+    var config = request.getConfig();
+    require(!config.getImage().isEmpty(), "a container needs an image");
+    var info =
+        request.toBuilder()
+            .setCreated(Times.timestamp(now))
+            .setHostConfig(config.getHostConfig())
+            .setConfig(config.toBuilder().clearHostConfig().clearNetworkingConfig())
+            .setNetworkSettings(ContainerEndpoints.wanted(config, networks.bridges()));
+    if (config.getHostname().isEmpty()) {
+      // The environment takes it from here.
+      info.getConfigBuilder()
+          .setHostname(
+              info.getNetworkSettings().containsNetworks(Networks.HOST)
+                  ? String.join("", ProcFs.table("sys/kernel/hostname"))
+                  : Networks.shortId(info.getId()));
+    }
+    var task = RunOptions.task(info.build());
+    var access = runtime.access();
+    info.setImage(access.imageId(config.getImage()));
+    var whole = requireNonNull(access.complete(task, info.getImage()).container()).spec();
+    if (Defaults.hasHealthcheck(whole)) {
+      // Compose waits only for a container that shows its check, which may be the image's.
+      info.getConfigBuilder().setHealthcheck(whole.getHealthcheck());
+    }
+    // The image's volumes become the container's own, which have lasting names.
+    whole.getMountsList().stream()
+        .filter(RunMounts::isUnnamed)
+        .forEach(
+            mount ->
+                info.getConfigBuilder().putVolumes(mount.getTarget(), Empty.getDefaultInstance()));
+    add(
+        ContainerInfos.completed(
+                info, access.complete(RunOptions.task(info.build()), info.getImage()))
+            .build());
+  }
+
+  private synchronized void add(ContainerInfo container) throws IOException {
+    require(
+        records.size() < CONTAINERS_MAX,
+        "this node has " + CONTAINERS_MAX + " one-off containers, its limit: remove some");
+    requireUnused(container.getName());
+    Quarantine.unlessDirectory(directory);
+    save(container);
+    locks.put(container.getId(), new ReentrantLock());
+    events.publish(container, "create");
+  }
+
+  private void requireUnused(String name) {
+    for (var other : records.values()) {
+      if (other.getName().equals(name)) {
+        throw BlockingCalls.conflict(
+            "Conflict. The container name \"%s\" is already in use by container \"%s\". Remove that container to use the name again."
+                .formatted(other.getName(), other.getId()));
+      }
+    }
+  }
+
+  /// Part of a [Change].
+  void save(ContainerInfo record) throws IOException {
+    CheckedFile.write(directory.resolve(record.getId()), record.toByteArray(), true);
+    records.put(record.getId(), record);
+  }
+
+  /// Keeps other changes of the container waiting meanwhile.
+  void change(String id, Change change) throws IOException, RuntimeRejection, InterruptedException {
+    var lock = locks.getOrDefault(id, new ReentrantLock());
+    lock.lockInterruptibly();
+    try {
+      change.apply(find(id).orElseThrow(() -> new NoSuchFileException("No such container: " + id)));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /// Part of a [Change]: gives a container other networks, at once if it has joined its own.
+  void reconnect(String id, NetworkSettings wanted) throws IOException, InterruptedException {
+    var record = record(id);
+    var settings = isConnected(record) ? networks.rejoin(record, wanted) : wanted;
+    save(record.toBuilder().setNetworkSettings(settings).build());
+  }
+
+  /// A container that waits for its restart may have failed to join its networks.
+  private boolean isConnected(ContainerInfo record) {
+    return ContainerInfos.state(runtime.access().find(record.getId()).orElse(null)).getRunning()
+        || networks.hasNamespace(record.getId());
+  }
+
+  /// Part of a [Change]. The managers know a container by its name, so it has to leave its overlay
+  /// networks and join them again.
+  void rename(String id, String name) throws IOException, InterruptedException {
+    checkName(name);
+    var before = record(id);
+    require(
+        !name.equals(before.getName()),
+        "the container has the name " + name.substring(1) + " already");
+    synchronized (this) {
+      requireUnused(name);
+      save(before.toBuilder().setName(name).build());
+    }
+    events.publish(record(id), "rename", Map.of("oldName", before.getName()));
+    if (networks.hasNamespace(id)) {
+      var rest = networks.withoutOverlays(before);
+      reconnect(id, rest);
+      if (!rest.equals(before.getNetworkSettings())) {
+        reconnect(id, before.getNetworkSettings());
+      }
+    }
+  }
+
+  /// Part of a [Change].
+  void setRestartPolicy(String id, HostConfig.Restart policy) throws IOException {
+    var record = record(id).toBuilder();
+    RestartPolicies.check(record.getHostConfigBuilder().setRestartPolicy(policy).build());
+    save(record.build());
+    events.publish(record(id), "update");
+  }
+
+  /// Part of a [Change]: removes a container, even if it runs.
+  void remove(ContainerInfo container, boolean withVolumes) throws IOException {
+    var id = container.getId();
+    runtime.remove(id);
+    var _ = networks.leave(container);
+    if (withVolumes || container.getHostConfig().getAutoRemove()) {
+      RunMounts.anonymous(container).forEach(this::removeVolume);
+    }
+    Files.deleteIfExists(directory.resolve(id));
+    records.remove(id);
+    locks.remove(id);
+    health.remove(id);
+    events.publish(container, "destroy");
+  }
+
+  private void removeVolume(String name) {
+    try {
+      runtime.volumes().removeUnlessUsed(name);
+    } catch (IOException | StatusRuntimeException e) {
+      LOG.info("volume {} is not removed with its container: {}", name, e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,91 @@
+package dev.skein.worker.runtime.oci;
+
+import dev.skein.host.process.ProcFs;
+import dev.skein.model.ContainerSettings;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/// What this machine can give to a container.
+final class HostCapabilities {
+
+  /// The daemon's bounding set.
+  static final List<String> CAPABILITIES = capabilities();
+
+  /// They tell a container about the load that others cause (GHSA-6fw5-f8r9-fgfm).
+  static final List<String> THERMAL_COUNTERS = thermalCounters(Path.of("/sys/devices/system/cpu"));
+
+  private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");
+
+  private HostCapabilities() {}
+
+  private static List<String> capabilities() {
+    var bits = Long.parseUnsignedLong(words("self/status", "CapBnd:").get(1), 16);
+    var all = ContainerSettings.CAPABILITIES;
+    return IntStream.range(0, all.size())
+        .filter(bit -> ((bits >> bit) & 1) == 1)
+        .mapToObj(all::get)
+        .toList();
+  }
+
+  /// The `thermal_throttle` directories of the processors that have one.
+  static List<String> thermalCounters(Path processors) {
+    return Stream.ofNullable(processors.toFile().list())
+        .flatMap(Arrays::stream)
+        .map(name -> processors.resolve(name, "thermal_throttle"))
+        .filter(Files::exists)
+        .map(Path::toString)
+        .toList();
+  }
+
+  /// The highest limit of open files that can be set.
+  static long openFilesMax() {
+    return Long.parseLong(
+        CAPABILITIES.contains("CAP_SYS_RESOURCE")
+            ? words("sys/fs/nr_open", "").getFirst()
+            : words("self/limits", "Max open files").get(4));
+  }
+
+  /// The highest limit of locked memory that can be set, in bytes; -1 is unlimited.
+  static long lockedMemoryMax() {
+    var own = words("self/limits", "Max locked memory").get(4);
+    return CAPABILITIES.contains("CAP_SYS_RESOURCE") || own.equals("unlimited")
+        ? -1
+        : Long.parseLong(own);
+  }
+
+  private static List<String> words(String table, String beginning) {
+    var line = ProcFs.table(table).stream().filter(each -> each.startsWith(beginning)).findFirst();
+    return List.of(line.orElseThrow().split("\\s+", -1));
+  }
+
+  /// @param version for example `5.12`
+  static boolean hasKernel(String version) {
+    return Arrays.compare(numbers(System.getProperty("os.version", "")), numbers(version)) >= 0;
+  }
+
+  private static int[] numbers(String version) {
+    return NUMBER
+        .matcher(version)
+        .results()
+        .mapToInt(found -> Integer.parseInt(found.group()))
+        .toArray();
+  }
+
+  /// A statically linked init, which runs in any image: Docker's, Debian's or Podman's.
+  static Optional<Path> init() {
+    return Stream.of(
+            "/usr/bin", "/usr/local/bin", "/sbin", "/usr/libexec/docker", "/usr/libexec/podman")
+        .flatMap(
+            directory ->
+                Stream.of("docker-init", "tini-static", "catatonit")
+                    .map(name -> Path.of(directory, name)))
+        .filter(Files::isExecutable)
+        .findFirst();
+  }
+}

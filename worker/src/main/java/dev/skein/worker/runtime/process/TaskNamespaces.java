@@ -1,0 +1,50 @@
+package dev.skein.worker.runtime.process;
+
+import dev.skein.host.net.Namespace;
+import dev.skein.overlay.dns.ResolverOptions;
+import dev.skein.worker.runtime.StartResources.Network;
+import dev.skein.worker.runtime.TaskDirectory;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Puts a task's processes into its network namespace, and into a mount namespace in which only
+/// `/etc/resolv.conf` differs from the node's. Both are noted in the task's directory, so that
+/// probes find them after the daemon's restart too.
+final class TaskNamespaces {
+
+  private static final String NAMESPACE = "network";
+  private static final String RESOLVER = "resolv.conf";
+  private static final Path NODE_RESOLVER = Path.of("/etc/resolv.conf");
+  private static final String MOUNT = "mount -n --bind \"$0\" " + NODE_RESOLVER + " && exec \"$@\"";
+
+  private TaskNamespaces() {}
+
+  static void note(TaskDirectory directory, Network network) throws IOException {
+    var lines = new ArrayList<>(Files.readAllLines(NODE_RESOLVER, StandardCharsets.ISO_8859_1));
+    lines.removeIf(line -> line.startsWith("nameserver"));
+    network.nameServers().forEach(server -> lines.add("nameserver " + server));
+    var resolver =
+        Files.write(
+            directory.path().resolve(RESOLVER),
+            ResolverOptions.complete(lines, network.addresses()));
+    Files.setPosixFilePermissions(resolver, PosixFilePermissions.fromString("rw-r--r--"));
+    Files.writeString(directory.path().resolve(NAMESPACE), network.namespace().toString());
+  }
+
+  /// The words before a command that runs in the task's network; none on the node's.
+  static List<String> enter(TaskDirectory directory, Path shell) throws IOException {
+    var noted = directory.path().resolve(NAMESPACE);
+    if (!Files.exists(noted)) {
+      return List.of();
+    }
+    var resolver = directory.path().resolve(RESOLVER).toString();
+    return new Namespace(Path.of(Files.readString(noted)))
+        .command(
+            "unshare", "--mount", "--propagation=slave", shell.toString(), "-c", MOUNT, resolver);
+  }
+}

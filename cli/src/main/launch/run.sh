@@ -35,7 +35,7 @@ case $command in
     # More arenas would only keep what threads have freed.
     export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
     serializable='org.apache.ratis.**;java.lang.*;java.util.**;java.io.*;!*'
-    log=-Djava.util.logging.manager=dev.skein.cli.daemon.LastingLog
+    log=-Djava.util.logging.manager=dev.skein.cli.daemon.DaemonLogManager
     cache=$daemon_cache jars=$all_jars flags="$daemon_flags $log -Djdk.serialFilter=$serializable $SKEIN_DAEMON_JAVA_OPTS"
     ;;
   whoami) cache=$client_cache jars=$client_jars flags=$whoami_flags ;;

@@ -1,10 +1,10 @@
 package dev.skein.testcluster;
 
-import dev.skein.cli.dev.Clocks;
+import dev.skein.cli.dev.FakeClocks;
 import java.nio.file.Path;
 import java.util.Map;
 
-/// Starts daemons with the adjustable [Clocks].
+/// Starts daemons with the adjustable [FakeClocks].
 public final class FakeTime {
 
   private FakeTime() {}
@@ -14,7 +14,7 @@ public final class FakeTime {
   /// @throws IllegalStateException if libfaketime is not installed
   public static Map<String, String> environment(Path clock) {
     var library =
-        Clocks.library()
+        FakeClocks.library()
             .orElseThrow(
                 () ->
                     new IllegalStateException(

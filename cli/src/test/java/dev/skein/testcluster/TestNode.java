@@ -3,9 +3,9 @@ package dev.skein.testcluster;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.dev.Clocks;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.FakeClocks;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.node.directory.DaemonProcess;
 import java.io.IOException;
@@ -125,7 +125,7 @@ public final class TestNode {
   }
 
   private Path clock() {
-    return directory().resolve(Clocks.FILE);
+    return directory().resolve(FakeClocks.FILE);
   }
 
   /// Starts the daemon without waiting for it.

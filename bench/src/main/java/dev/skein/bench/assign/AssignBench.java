@@ -3,7 +3,7 @@ package dev.skein.bench.assign;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.RealTime;
 import dev.skein.node.identity.IdentityStore;
@@ -98,6 +98,6 @@ public final class AssignBench {
     LocalCluster.await(
         name + "'s tasks are not removed",
         500,
-        () -> client.list(Query.of("/services").filter("name", name)).isEmpty());
+        () -> client.list(RequestTarget.of("/services").filter("name", name)).isEmpty());
   }
 }

@@ -3,7 +3,7 @@ package dev.skein.bench.cluster;
 import com.google.gson.JsonArray;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
@@ -160,7 +160,7 @@ public final class LocalCluster implements AutoCloseable {
   /// How many of a service's tasks run now.
   public static int running(EngineClient client, String service) throws IOException {
     for (var each :
-        client.list(Query.of("/services").with("status", "true").filter("name", service))) {
+        client.list(RequestTarget.of("/services").with("status", "true").filter("name", service))) {
       if (Json.text(each, "Spec.Name").equals(service)) {
         return (int) Json.number(each, "ServiceStatus.RunningTasks", 0);
       }

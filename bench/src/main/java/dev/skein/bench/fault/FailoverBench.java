@@ -4,7 +4,7 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevNode;
@@ -165,7 +165,7 @@ public final class FailoverBench {
 
   /// The nodes of replicas that are running and desired to run.
   private static List<String> runningOn(EngineClient client) throws IOException {
-    var query = Query.of("/tasks").filter("service", SERVICE);
+    var query = RequestTarget.of("/tasks").filter("service", SERVICE);
     return ApiException.unlessMissing(() -> client.list(query).asList()).orElse(List.of()).stream()
         .filter(task -> Json.text(task, "Status.State").equals("running"))
         .filter(task -> Json.text(task, "DesiredState").equals("running"))

@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
 /// alike.
 record Comparison(Load load, SequencedMap<Proxy, List<Sample>> samples) {
   /// @throws IOException if a request fails
-  static Comparison of(Site site, Load load, List<Proxy> proxies, int rounds, int seconds)
+  static Comparison of(HttpsTestbed site, Load load, List<Proxy> proxies, int rounds, int seconds)
       throws IOException {
     var samples = new LinkedHashMap<Proxy, List<Sample>>();
     for (int round = 0; round < rounds; round++) {

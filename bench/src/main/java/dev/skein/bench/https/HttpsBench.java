@@ -61,8 +61,8 @@ public final class HttpsBench {
     Namespace.HOST.sysctl("net.ipv4.tcp_max_tw_buckets", "1000");
     bench.rates();
     if (bench.parts.contains("change")) {
-      try (var site = new Site(3)) {
-        site.startSkein(Site.ALL_PROCESSORS);
+      try (var site = new HttpsTestbed(3)) {
+        site.startSkein(HttpsTestbed.ALL_PROCESSORS);
         var routes = new ManyRoutes(site);
         routes.timeChanges(false);
         routes.timeChanges(true);
@@ -85,11 +85,11 @@ public final class HttpsBench {
     if (loads.isEmpty()) {
       return;
     }
-    try (var site = new Site(1)) {
+    try (var site = new HttpsTestbed(1)) {
       var proxies = start(site);
       var skein = proxies.getFirst();
       if (loads.contains(Load.HANDSHAKE)) {
-        Load.HANDSHAKE.measure(site, Site.WITNESS, 1);
+        Load.HANDSHAKE.measure(site, HttpsTestbed.WITNESS, 1);
       }
       // In turns, because each new kind of request makes the JVM compile shared code again.
       for (int turn = 0; turn < Math.min(warmUp, WARM_UP_SECONDS_MAX); turn++) {
@@ -117,7 +117,7 @@ public final class HttpsBench {
 
   /// Empty if a request fails.
   private Optional<Comparison> compare(
-      Site site, Load load, List<Proxy> proxies, int rounds, int seconds) {
+      HttpsTestbed site, Load load, List<Proxy> proxies, int rounds, int seconds) {
     try {
       return Optional.of(Comparison.of(site, load, proxies, rounds, seconds));
     } catch (IOException e) {
@@ -128,8 +128,8 @@ public final class HttpsBench {
   }
 
   /// Starts Skein's proxy, which is the first of the result, and the peers.
-  private List<Proxy> start(Site site) throws IOException {
-    var proxies = new ArrayList<>(List.of(site.startSkein(Site.PROXY_PROCESSOR)));
+  private List<Proxy> start(HttpsTestbed site) throws IOException {
+    var proxies = new ArrayList<>(List.of(site.startSkein(HttpsTestbed.PROXY_PROCESSOR)));
     for (var peer : peers) {
       if (Programs.find(peer).isPresent()) {
         proxies.add(site.start(peer));
@@ -146,14 +146,14 @@ public final class HttpsBench {
   /// Takes a new proxy, because memory that an earlier part has freed would hide the growth.
   private static void idle(Load load) throws IOException {
     var sockets = new ArrayList<Socket>();
-    try (var site = new Site(1)) {
-      var skein = site.startSkein(Site.PROXY_PROCESSOR);
+    try (var site = new HttpsTestbed(1)) {
+      var skein = site.startSkein(HttpsTestbed.PROXY_PROCESSOR);
       var visitor = site.visitor();
       load.measure(site, skein, IDLE_WARM_UP_SECONDS);
       double before = skein.megabytes();
       for (int i = 0; i < IDLE_CONNECTIONS; i++) {
         var from = "127.1.0." + (1 + i / IDLE_FROM_EACH_ADDRESS);
-        sockets.add(visitor.connect(from, skein.address(), Site.HOST, load == Load.TLS));
+        sockets.add(visitor.connect(from, skein.address(), HttpsTestbed.HOST, load == Load.TLS));
         use(sockets.getLast());
       }
       double added = skein.megabytes() - before;
@@ -169,7 +169,7 @@ public final class HttpsBench {
   }
 
   private static void use(Socket socket) throws IOException {
-    if (!Visitor.ask(socket, Site.HOST, "/")) {
+    if (!HttpsClient.ask(socket, HttpsTestbed.HOST, "/")) {
       throw new IOException("the proxy refused or closed an idle connection");
     }
   }

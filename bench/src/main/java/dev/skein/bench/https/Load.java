@@ -24,7 +24,7 @@ enum Load {
   private static final int HANDSHAKES_AT_ONCE = 200;
 
   /// @throws IOException if a request fails
-  Sample measure(Site site, Proxy proxy, int seconds) throws IOException {
+  Sample measure(HttpsTestbed site, Proxy proxy, int seconds) throws IOException {
     double before = proxy.processorSeconds();
     double units = 0;
     double elapsed = 0;
@@ -52,7 +52,7 @@ enum Load {
     var wrk = "wrk -t1 --timeout 10 -d%d -sDIRECTORY/wrk.lua ".formatted(seconds);
     var h2load = "h2load --tls13-ciphers=TLS_AES_128_GCM_SHA256 --connect-to=" + proxy.address();
     return "taskset -c %s env OPENSSL_CONF=DIRECTORY/openssl.cnf PROXY=%s "
-            .formatted(Site.LOAD_PROCESSORS, proxy.address())
+            .formatted(HttpsTestbed.LOAD_PROCESSORS, proxy.address())
         + switch (this) {
           case PLAIN -> wrk + "-c64 http://SITE/";
           case TLS -> wrk + "-c64 https://SITE/";

@@ -19,11 +19,11 @@ final class ManyRoutes {
   private static final int ROUTES_EACH = 50;
   private static final int CHANGES = 20;
 
-  private final Site site;
-  private final Visitor visitor;
+  private final HttpsTestbed site;
+  private final HttpsClient visitor;
 
   /// Adds the routes, and waits until every node has their certificates.
-  ManyRoutes(Site site) throws IOException {
+  ManyRoutes(HttpsTestbed site) throws IOException {
     this.site = site;
     try (var client = site.cluster.leader().client()) {
       for (int service = 0; service < SERVICES; service++) {
@@ -37,7 +37,7 @@ final class ManyRoutes {
         client.post("/services/create", spec);
       }
     }
-    visitor = new Visitor(site.skein("route ca"));
+    visitor = new HttpsClient(site.skein("route ca"));
     for (var node : site.cluster.nodes()) {
       for (int service = 0; service < SERVICES; service++) {
         var host = host(service, ROUTES_EACH - 1);
@@ -72,7 +72,7 @@ final class ManyRoutes {
         var service = client.object("/services/site");
         var spec = service.getAsJsonObject("Spec");
         var routes = spec.getAsJsonArray("Routes");
-        routes.asList().removeIf(route -> !Json.text(route, "Host").equals(Site.HOST));
+        routes.asList().removeIf(route -> !Json.text(route, "Host").equals(HttpsTestbed.HOST));
         routes.add(route(host, "/changed"));
         long version = Json.number(service, "Version.Index", 0);
         long called = System.nanoTime();

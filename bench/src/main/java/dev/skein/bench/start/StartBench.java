@@ -3,7 +3,7 @@ package dev.skein.bench.start;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import dev.skein.model.RealTime;
@@ -76,7 +76,7 @@ public final class StartBench {
     client.delete("/services/" + name);
     LocalCluster.await(
         name + " is not removed",
-        () -> client.list(Query.of("/services").filter("name", name)).isEmpty());
+        () -> client.list(RequestTarget.of("/services").filter("name", name)).isEmpty());
     LocalCluster.await(name + " has tasks left", () -> client.list("/tasks").isEmpty());
   }
 }

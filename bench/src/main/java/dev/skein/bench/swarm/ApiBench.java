@@ -81,7 +81,7 @@ public record ApiBench(DevNode leader, String image, Duration length) {
 
   private static List<double[]> run(Path launcher, Duration length, Duration pause)
       throws Exception {
-    try (var swarm = new Contender(launcher)) {
+    try (var swarm = new SwarmUnderTest(launcher)) {
       swarm.start(3, 0);
       var bench = new ApiBench(swarm.nodes().getFirst(), swarm.sandbox().image(), length);
       var begin = System.nanoTime();

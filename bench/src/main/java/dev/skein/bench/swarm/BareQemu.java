@@ -156,7 +156,7 @@ final class BareQemu implements AutoCloseable {
     processes.add(process);
     var started = new Qemu(node, process, connect(process, directory), new LinkedBlockingQueue<>());
     var _ = started.qmp().listen(started.events()::add);
-    Movers.run(
+    MoveMethods.run(
         node.inside(), "ip link set %s netns %s".formatted(tap, outside.file().getFileName()));
     return started;
   }

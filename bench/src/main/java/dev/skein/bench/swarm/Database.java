@@ -24,18 +24,18 @@ final class Database {
 
   private static final Duration WARM_UP = Duration.ofSeconds(5);
 
-  private final Movers movers;
+  private final MoveMethods movers;
   private final Path sockets;
 
-  Database(Contender swarm, Movers movers, int megabytes) throws IOException {
+  Database(SwarmUnderTest swarm, MoveMethods movers, int megabytes) throws IOException {
     this.movers = movers;
     sockets = Files.createDirectory(swarm.sandbox().directory().resolve("sockets"));
     Files.setAttribute(sockets, "unix:mode", 01777);
     var image = Postgres.push(swarm.sandbox());
     for (var node : swarm.nodes()) {
-      Contender.pull(node, image);
+      SwarmUnderTest.pull(node, image);
     }
-    Movers.skein(
+    MoveMethods.skein(
         movers.manager(),
         "service create -d --name db --stop-grace-period 2m --mount source=%s,target=%s"
                 .formatted(VOLUME, Postgres.DATA)
@@ -44,10 +44,10 @@ final class Database {
                 .formatted(sockets, Postgres.SOCKETS, image));
     awaitReady();
     movers.find(VOLUME);
-    Movers.run(
+    MoveMethods.run(
         client("pgbench"),
         "postgres -i -q -I dtGvp -s " + Math.ceilDiv(megabytes, MEGABYTES_PER_SCALE));
-    Movers.run(client("psql"), "-c CHECKPOINT");
+    MoveMethods.run(client("psql"), "-c CHECKPOINT");
   }
 
   private List<String> client(String program) throws IOException {
@@ -60,14 +60,14 @@ final class Database {
         "PostgreSQL does not start",
         () ->
             Files.exists(sockets.resolve(".s.PGSQL.5432"))
-                && Movers.start(client("pg_isready"), "-q").onExit().join().exitValue() == 0);
+                && MoveMethods.start(client("pg_isready"), "-q").onExit().join().exitValue() == 0);
   }
 
   /// The seconds from the end of pgbench's connections until the server takes new ones.
   ///
   /// @param outage ends the server, and has it started again
   double downtime(IoRunnable outage) throws IOException, InterruptedException, ExecutionException {
-    var load = Movers.start(client("pgbench"), "postgres -n -c 4 -T 3600");
+    var load = MoveMethods.start(client("pgbench"), "postgres -n -c 4 -T 3600");
     try {
       if (load.waitFor(WARM_UP)) {
         throw new IOException("pgbench has ended: " + load.inputReader().readLine());
@@ -89,7 +89,7 @@ final class Database {
   }
 
   /// What one does without a move. The server starts again where it was, which takes as long.
-  void stopCopyAndStart(Movers.Transport transport) throws IOException {
+  void stopCopyAndStart(MoveMethods.Transport transport) throws IOException {
     try (var client = movers.manager().client()) {
       scale(client, 0);
       var lock = movers.files(VOLUME).resolve("db/postmaster.pid");

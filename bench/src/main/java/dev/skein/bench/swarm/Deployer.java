@@ -1,7 +1,7 @@
 package dev.skein.bench.swarm;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.model.RealTime;
@@ -18,7 +18,7 @@ import java.util.concurrent.CompletionException;
 ///
 /// @param program `docker`, or the `skein` script
 @RealTime
-record Deployer(String program, Contender swarm, Workstation workstation) {
+record Deployer(String program, SwarmUnderTest swarm, Workstation workstation) {
   /// Milliseconds from the first command's start until the tasks run, and until the last returns.
   record Times(double running, double returned) {}
 
@@ -102,7 +102,7 @@ record Deployer(String program, Contender swarm, Workstation workstation) {
 
   private static List<String> running(EngineClient client, Path project) throws IOException {
     var label = "com.docker.stack.namespace=" + project.getFileName();
-    return client.list(Query.of("/tasks").filter("label", label)).asList().stream()
+    return client.list(RequestTarget.of("/tasks").filter("label", label)).asList().stream()
         .filter(task -> Json.text(task, "Status.State").equals("running"))
         .map(task -> Json.text(task, "ID"))
         .sorted()

@@ -2,7 +2,7 @@ package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.bench.swarm.Movers.Transport;
+import dev.skein.bench.swarm.MoveMethods.Transport;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
@@ -24,7 +24,7 @@ import java.util.function.BiFunction;
 /// Arguments: parts (`speed,postgres,memory`), links (`free,gigabit`), megabytes (2000), files
 /// (1000000), rounds (3).
 @RealTime
-public record MoveBench(Contender swarm, Movers movers, List<String> links, int rounds) {
+public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> links, int rounds) {
   private static final int FILE_MEGABYTES = 50;
   private static final int FILES_PER_DIRECTORY = 1000;
   private static final Duration SAMPLE = Duration.ofMillis(200);
@@ -37,9 +37,9 @@ public record MoveBench(Contender swarm, Movers movers, List<String> links, int 
     var files = args.length > 3 ? Integer.parseInt(args[3]) : 1_000_000;
     var rounds = args.length > 4 ? Integer.parseInt(args[4]) : 3;
     Figures.machine();
-    try (var swarm = new Contender(Path.of(LocalCluster.launcher()))) {
+    try (var swarm = new SwarmUnderTest(Path.of(LocalCluster.launcher()))) {
       swarm.start(1, 1);
-      var bench = new MoveBench(swarm, new Movers(swarm), links, rounds);
+      var bench = new MoveBench(swarm, new MoveMethods(swarm), links, rounds);
       // Also warms the daemons up.
       bench.fill("small", 1, FILE_MEGABYTES << 20);
       bench.memory("small", FILE_MEGABYTES + " MB");
@@ -62,7 +62,7 @@ public record MoveBench(Contender swarm, Movers movers, List<String> links, int 
   }
 
   private void fill(String volume, int files, int bytes) throws IOException {
-    Movers.skein(movers.source(), "volume create " + volume);
+    MoveMethods.skein(movers.source(), "volume create " + volume);
     var random = new SplittableRandom(1);
     var content = new byte[bytes];
     for (var i = 0; i < files; i++) {

@@ -4,7 +4,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
@@ -33,7 +33,7 @@ final class Replicas implements AutoCloseable {
   private final String name = "bench-" + System.nanoTime();
 
   /// Describes a service with its image pinned, as the command lines do it.
-  Replicas(Contender swarm, Duration restartDelay) throws IOException {
+  Replicas(SwarmUnderTest swarm, Duration restartDelay) throws IOException {
     client = swarm.nodes().getFirst().client();
     var image = swarm.sandbox().image();
     var digest = Json.text(client.object("/distribution/" + image + "/json"), "Descriptor.digest");
@@ -108,7 +108,7 @@ final class Replicas implements AutoCloseable {
 
   double killNode(DevNode node) throws IOException {
     var before = running();
-    Contender.powerOff(node);
+    SwarmUnderTest.powerOff(node);
     return awaitReplacement(before);
   }
 
@@ -131,7 +131,7 @@ final class Replicas implements AutoCloseable {
 
   private Stream<JsonElement> tasks() throws IOException {
     var query =
-        Query.of("/tasks")
+        RequestTarget.of("/tasks")
             .filters(Map.of("service", List.of(name), "desired-state", List.of("running")));
     return client.list(query.toString()).asList().stream()
         .filter(task -> Json.text(task, "Status.State").equals("running"));

@@ -64,8 +64,8 @@ public final class StackBench {
     Figures.machine();
     Figures.print("peer", Programs.output(dockerd.toString(), "version"));
     Figures.print("its client", Programs.output(DOCKER, "--version"));
-    try (var own = new Contender(launcher);
-        var peer = new Contender(dockerd)) {
+    try (var own = new SwarmUnderTest(launcher);
+        var peer = new SwarmUnderTest(dockerd)) {
       own.start(1, NODES - 1);
       var workstation = withWorkstation(peer);
       var bench =
@@ -87,7 +87,7 @@ public final class StackBench {
   }
 
   /// Starts Docker's swarm with one more node, which leaves it and builds.
-  private static Workstation withWorkstation(Contender peer) throws IOException {
+  private static Workstation withWorkstation(SwarmUnderTest peer) throws IOException {
     peer.start(1, NODES);
     var engine = peer.nodes().getLast();
     Programs.output(DOCKER, "--host=" + engine.host(), "swarm", "leave");

@@ -37,10 +37,10 @@ public final class SwarmBench {
   private static final int LAYERS = 4;
 
   private final String name;
-  private final Contender swarm;
+  private final SwarmUnderTest swarm;
   private final Map<String, List<Double>> rows = new LinkedHashMap<>();
 
-  private SwarmBench(String name, Contender swarm) {
+  private SwarmBench(String name, SwarmUnderTest swarm) {
     this.name = name;
     this.swarm = swarm;
   }
@@ -48,7 +48,7 @@ public final class SwarmBench {
   private record Sizes(int rounds, int replicas, int megabytes) {}
 
   private interface Transfer {
-    List<Double> measure(Contender swarm) throws IOException;
+    List<Double> measure(SwarmUnderTest swarm) throws IOException;
   }
 
   /// Runs all rows on both, and prints them side by side. Then throws if a row of Skein failed.
@@ -98,7 +98,7 @@ public final class SwarmBench {
   }
 
   private static Map<String, List<Double>> run(Path launcher, Sizes sizes) throws IOException {
-    try (var swarm = new Contender(launcher)) {
+    try (var swarm = new SwarmUnderTest(launcher)) {
       swarm.start(1, 2);
       var bench = new SwarmBench(String.valueOf(launcher.getFileName()), swarm);
       bench.measure(sizes);
@@ -179,7 +179,7 @@ public final class SwarmBench {
     // Or the pull would wait while these layers are written.
     Programs.output("sync");
     var begin = System.nanoTime();
-    Contender.pull(swarm.nodes().getLast(), image);
+    SwarmUnderTest.pull(swarm.nodes().getLast(), image);
     note("pull of %d MB, ms".formatted(megabytes), (System.nanoTime() - begin) / 1e6);
     Programs.output("sync");
   }

@@ -21,7 +21,7 @@ final class Traffic {
   private Traffic() {}
 
   /// To a task on another node. No virtual IP takes part, so Docker needs no IPVS.
-  static List<Double> overlay(Contender swarm) throws IOException {
+  static List<Double> overlay(SwarmUnderTest swarm) throws IOException {
     var network = "bench-" + System.nanoTime();
     try (var api = swarm.nodes().getFirst().client();
         var server = server(swarm);
@@ -40,16 +40,16 @@ final class Traffic {
   }
 
   /// To a client outside the swarm, through the routing mesh of a node without the task.
-  static List<Double> mesh(Contender swarm) throws IOException {
+  static List<Double> mesh(SwarmUnderTest swarm) throws IOException {
     return published(swarm, "ingress", swarm.nodes().get(1).address(), 8080);
   }
 
   /// To a client outside the swarm, through a port of the task's own node.
-  static List<Double> hostPort(Contender swarm) throws IOException {
+  static List<Double> hostPort(SwarmUnderTest swarm) throws IOException {
     return published(swarm, "host", swarm.nodes().getLast().address(), 8081);
   }
 
-  private static List<Double> published(Contender swarm, String mode, String address, int port)
+  private static List<Double> published(SwarmUnderTest swarm, String mode, String address, int port)
       throws IOException {
     try (var server = server(swarm)) {
       server.set(
@@ -62,7 +62,7 @@ final class Traffic {
     }
   }
 
-  private static Replicas server(Contender swarm) throws IOException {
+  private static Replicas server(SwarmUnderTest swarm) throws IOException {
     var server = new Replicas(swarm, Duration.ofSeconds(1));
     server.placeOn(swarm.nodes().getLast());
     server.runFirst("truncate -s 250000000 /tmp/bulk && httpd -h /tmp");

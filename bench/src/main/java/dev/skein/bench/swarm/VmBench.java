@@ -5,7 +5,7 @@ import com.google.gson.JsonParser;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
@@ -43,7 +43,7 @@ public final class VmBench {
       "while dd if=/dev/urandom of=/tmp/f bs=1M count=16 conv=notrunc; do :; done & while dd"
           + " if=/dev/urandom of=/data/f bs=1M count=1 conv=notrunc,fsync; do sleep 0.1; done";
 
-  private final Contender swarm;
+  private final SwarmUnderTest swarm;
   private final EngineClient api;
   private final String parts;
   private final List<DevNode> workers;
@@ -51,7 +51,7 @@ public final class VmBench {
   /// The samples by row, and then by contender.
   private final Map<String, Map<String, List<Double>>> rows = new LinkedHashMap<>();
 
-  private VmBench(Contender swarm, EngineClient api, String parts) throws IOException {
+  private VmBench(SwarmUnderTest swarm, EngineClient api, String parts) throws IOException {
     this.swarm = swarm;
     this.api = api;
     this.parts = parts;
@@ -63,7 +63,7 @@ public final class VmBench {
     var parts = args.length > 0 ? args[0] : "start,traffic,migrate,base";
     var rounds = args.length > 1 ? Integer.parseInt(args[1]) : 3;
     Figures.machine();
-    try (var swarm = new Contender(Path.of(LocalCluster.launcher()))) {
+    try (var swarm = new SwarmUnderTest(Path.of(LocalCluster.launcher()))) {
       swarm.start(1, 2);
       try (var api = swarm.nodes().getFirst().client()) {
         var bench = new VmBench(swarm, api, parts);
@@ -81,7 +81,7 @@ public final class VmBench {
   private void compare(int rounds) throws Exception {
     var image = Guest.SMALL.push(swarm.sandbox());
     for (var node : workers) {
-      Contender.pull(node, image);
+      SwarmUnderTest.pull(node, image);
     }
     api.post("/networks/create", JsonParser.parseString("{Name: net, Driver: overlay}"));
     try (var peer = new Replicas(swarm, Duration.ofSeconds(1))) {
@@ -175,7 +175,7 @@ public final class VmBench {
     var request = MigrateTaskRequest.getDefaultInstance();
     var unswitched = new AtomicLong(System.nanoTime());
     var job = api.post("/skein/v1/tasks/vm/migrate", request, none).getJobs(0).getJob();
-    var done = Movers.awaitJob(api, job, unswitched::set);
+    var done = MoveMethods.awaitJob(api, job, unswitched::set);
     return new GuestClient.Pause(Times.duration(done.getPause()).toNanos() / 1e6, unswitched.get());
   }
 
@@ -238,7 +238,7 @@ public final class VmBench {
   }
 
   private List<JsonElement> running() throws IOException {
-    return api.list(Query.of("/tasks").filter("service", "vm")).asList().stream()
+    return api.list(RequestTarget.of("/tasks").filter("service", "vm")).asList().stream()
         .filter(task -> Json.text(task, "Status.State").equals("running"))
         .toList();
   }

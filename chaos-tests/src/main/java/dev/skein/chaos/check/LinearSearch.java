@@ -1,7 +1,7 @@
 package dev.skein.chaos.check;
 
-import dev.skein.chaos.history.Kind;
 import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationKind;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -100,11 +100,13 @@ final class LinearSearch {
   }
 
   /// The effect of an unknown operation, if it happened.
-  private record Effect(Kind kind, long expected, long stamp) {
+  private record Effect(OperationKind kind, long expected, long stamp) {
     static Effect of(Operation operation, Set<Long> named) {
       var stamp = operation.stamp();
       return new Effect(
-          operation.kind() == Kind.SCALE ? Kind.COMPARE_AND_SET : operation.kind(),
+          operation.kind() == OperationKind.SCALE
+              ? OperationKind.COMPARE_AND_SET
+              : operation.kind(),
           operation.expected(),
           stamp > 0 && !named.contains(stamp) ? Register.OTHER : stamp);
     }

@@ -1,8 +1,8 @@
 package dev.skein.chaos.check;
 
 import dev.skein.chaos.check.LinearSearch.Result;
-import dev.skein.chaos.history.Kind;
 import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationKind;
 import dev.skein.chaos.history.Outcome;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -172,7 +172,7 @@ public final class Linearizability {
     var meant = new HashSet<Long>();
     for (var operation : window) {
       meant.add(operation.expected());
-      if (operation.kind() == Kind.READ) {
+      if (operation.kind() == OperationKind.READ) {
         meant.add(operation.stamp());
       }
     }

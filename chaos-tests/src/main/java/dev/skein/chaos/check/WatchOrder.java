@@ -1,7 +1,7 @@
 package dev.skein.chaos.check;
 
-import dev.skein.chaos.history.Kind;
 import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationKind;
 import dev.skein.chaos.history.WatchEvent;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -107,7 +107,7 @@ public final class WatchOrder {
     }
   }
 
-  private static String told(Kind kind) {
+  private static String told(OperationKind kind) {
     return switch (kind) {
       case CREATE -> "create";
       case WRITE, COMPARE_AND_SET, SCALE -> "update";

@@ -2,7 +2,7 @@ package dev.skein.chaos.command;
 
 import com.google.gson.JsonElement;
 import dev.skein.chaos.fault.ActiveFault;
-import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.fault.FaultJob;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.cli.format.Json;
@@ -61,7 +61,7 @@ public final class ChaosCommands implements CommandProvider {
             (context, arguments) -> {
               var name = arguments.argument(0);
               var fault =
-                  Catalogue.find(name)
+                  FaultCatalogue.find(name)
                       .orElseThrow(
                           () ->
                               new UsageException(
@@ -90,7 +90,7 @@ public final class ChaosCommands implements CommandProvider {
               out.println();
               out.println("In an experiment:");
               out.println(FaultListing.example(fault));
-              Labs.present(context)
+              ClusterSelector.present(context)
                   .flatMap(fault::unsupported)
                   .ifPresent(why -> out.println("\nNot possible here: " + why));
               return ExitCode.SUCCESS;
@@ -103,7 +103,7 @@ public final class ChaosCommands implements CommandProvider {
         .does(
             (context, arguments) -> {
               var lines = new ArrayList<>(List.of("FAULT\tNODE\tOPTIONS\tFOR\tUNDONE AT"));
-              var cluster = Labs.cluster(context);
+              var cluster = ClusterSelector.cluster(context);
               RunLock.holder(cluster.directory())
                   .ifPresent(pid -> context.println("An experiment runs: process " + pid));
               for (var found : ActiveFault.all(cluster)) {
@@ -131,7 +131,7 @@ public final class ChaosCommands implements CommandProvider {
   /// Services that experiments created in a named cluster, from any machine.
   private static List<JsonElement> made(CommandContext context, Cluster cluster)
       throws IOException {
-    return Labs.isNamed(context) ? cluster.experimentServices("") : List.of();
+    return ClusterSelector.isNamed(context) ? cluster.experimentServices("") : List.of();
   }
 
   /// Describes the faults that jobs inject, and prints the number of other services.
@@ -171,7 +171,7 @@ public final class ChaosCommands implements CommandProvider {
               if (!arguments.is("all")) {
                 throw new UsageException("say --all: everything in force is ended");
               }
-              var cluster = Labs.cluster(context);
+              var cluster = ClusterSelector.cluster(context);
               if (RunLock.interrupt(cluster.directory(), UNDO_WITHIN)) {
                 context.println("The experiment that ran has been ended.");
               }

@@ -1,12 +1,12 @@
 package dev.skein.chaos.command;
 
 import dev.skein.chaos.exercise.Database;
-import dev.skein.chaos.fault.Catalogue;
-import dev.skein.chaos.fault.Need;
+import dev.skein.chaos.fault.FaultCatalogue;
+import dev.skein.chaos.fault.FaultRequirement;
 import dev.skein.chaos.lab.DelayLine;
 import dev.skein.chaos.lab.Member;
-import dev.skein.chaos.lab.Tracer;
-import dev.skein.cli.dev.Clocks;
+import dev.skein.chaos.lab.SyscallInjector;
+import dev.skein.cli.dev.FakeClocks;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.format.Table;
 import dev.skein.cli.framework.Command.Leaf;
@@ -32,11 +32,11 @@ final class DoctorCommand {
         .examples("skein chaos doctor", "skein --host tcp://10.0.0.1:2376 chaos doctor")
         .does(
             (context, arguments) -> {
-              if (!Labs.isNamed(context)) {
+              if (!ClusterSelector.isNamed(context)) {
                 machine(context);
                 context.out().println();
               }
-              var found = Labs.present(context);
+              var found = ClusterSelector.present(context);
               if (found.isEmpty()) {
                 context.println(
                     "There is no local cluster; start one to see which faults it allows:");
@@ -47,13 +47,13 @@ final class DoctorCommand {
               context.println(
                   "%s: %s"
                       .formatted(
-                          Labs.isNamed(context) ? "The cluster" : "The local cluster",
+                          ClusterSelector.isNamed(context) ? "The cluster" : "The local cluster",
                           cluster.nodes().stream()
                               .map(Member::name)
                               .collect(Collectors.joining(", "))));
               var supported = new ArrayList<String>();
               var missing = new TreeMap<String, List<String>>();
-              for (var fault : Catalogue.all()) {
+              for (var fault : FaultCatalogue.all()) {
                 var why = fault.unsupported(cluster);
                 if (why.isPresent()) {
                   missing.computeIfAbsent(why.get(), _ -> new ArrayList<>()).add(fault.name());
@@ -76,14 +76,18 @@ final class DoctorCommand {
   private static void machine(CommandContext context) throws IOException {
     var lines = new ArrayList<String>();
     lines.add(line("isolated nodes (a network and a disk for each)", Isolation.missing()));
-    lines.add(line("network cuts, loss, resets", Need.tool("nft", "--version", "nftables")));
-    lines.add(line("slow networks", Need.tool("tc", "-V", "iproute2")));
+    lines.add(
+        line("network cuts, loss, resets", FaultRequirement.tool("nft", "--version", "nftables")));
+    lines.add(line("slow networks", FaultRequirement.tool("tc", "-V", "iproute2")));
     lines.add(line("delayed packets", DelayLine.missing()));
-    lines.add(line("failing fsync", Need.tool("strace", "-V", "strace").or(Tracer::missing)));
+    lines.add(
+        line(
+            "failing fsync",
+            FaultRequirement.tool("strace", "-V", "strace").or(SyscallInjector::missing)));
     lines.add(
         line(
             "wrong clocks",
-            Clocks.library().isPresent()
+            FakeClocks.library().isPresent()
                 ? Optional.empty()
                 : Optional.of("libfaketime is missing: apt-get install libfaketime")));
     lines.add(line("the exercises' database", Database.missingPackages()));

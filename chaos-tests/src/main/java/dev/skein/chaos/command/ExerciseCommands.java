@@ -5,9 +5,9 @@ import dev.skein.chaos.exercise.Attempt.Begun;
 import dev.skein.chaos.exercise.ClusterHealth;
 import dev.skein.chaos.exercise.Database;
 import dev.skein.chaos.exercise.Exercise;
+import dev.skein.chaos.exercise.ExerciseContext;
+import dev.skein.chaos.exercise.ExerciseMonitor;
 import dev.skein.chaos.exercise.Exercises;
-import dev.skein.chaos.exercise.Proctor;
-import dev.skein.chaos.exercise.Scene;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.format.Listing;
@@ -46,7 +46,7 @@ final class ExerciseCommands {
             new Entry("list", "List the exercises", ExerciseCommands::list),
             new Entry("start", "Start an exercise", ExerciseCommands::start),
             new Entry("hint", "Show the next hint", ExerciseCommands::hint),
-            new Entry("submit", "Predict; or end the exercise and be judged", Submission::leaf),
+            new Entry("submit", "Predict; or end the exercise and be judged", SubmitCommand::leaf),
             new Entry("score", "List the scores", ExerciseCommands::score),
             new Entry(
                 "proctor", "Watch an exercise; 'start' runs this", ExerciseCommands::proctor)));
@@ -60,7 +60,7 @@ final class ExerciseCommands {
         .examples("skein chaos exercise list")
         .does(
             (context, arguments) -> {
-              var scores = new Attempt(Labs.directory(context)).scores();
+              var scores = new Attempt(ClusterSelector.directory(context)).scores();
               var listing =
                   new Listing<Exercise>("{{.Name}}\t{{.Cluster}}\t{{.Best}}\t{{.Title}}", "Name")
                       .field("Name", "EXERCISE", Exercise::name)
@@ -109,13 +109,13 @@ final class ExerciseCommands {
         .does(
             (context, arguments) -> {
               var exercise = find(arguments.argument(0));
-              var lab = Labs.of(context);
+              var lab = ClusterSelector.of(context);
               var obstacle = exercise.obstacle(lab.nodes().stream().allMatch(LabNode::isIsolated));
               if (obstacle.isPresent()) {
                 throw new FailureException(obstacle.get());
               }
-              var attempt = new Attempt(Labs.directory(context));
-              if (RunLock.holder(Labs.directory(context)).isPresent()) {
+              var attempt = new Attempt(ClusterSelector.directory(context));
+              if (RunLock.holder(ClusterSelector.directory(context)).isPresent()) {
                 throw new FailureException(
                     "an experiment or exercise is under way: skein chaos status");
               }
@@ -124,10 +124,12 @@ final class ExerciseCommands {
               context.out().flush();
               requireHealthy(lab);
               var victim =
-                  exercise.plot().prepare(new Scene(lab, seed, "", () -> 0), exercise.isolated());
+                  exercise
+                      .plot()
+                      .prepare(new ExerciseContext(lab, seed, "", () -> 0), exercise.isolated());
               var now = context.now().toEpochMilli();
               attempt.begin(new Begun(exercise.name(), exercise.source(), seed, now, victim));
-              BackgroundProctor.start(lab, attempt.directory());
+              MonitorProcess.start(lab, attempt.directory());
               var told = task(exercise, victim, lab);
               attempt.tell(told);
               show(context, told);
@@ -146,9 +148,13 @@ final class ExerciseCommands {
 
   private static Attempt.Told task(Exercise exercise, String victim, Lab lab) {
     var goal =
-        exercise.goal().replace("$VICTIM", victim).replace("$BACKUP", Scene.backup(lab).toString());
+        exercise
+            .goal()
+            .replace("$VICTIM", victim)
+            .replace("$BACKUP", ExerciseContext.backup(lab).toString());
     var customers =
-        "Customers use the service \"%s\" on port %d.".formatted(Scene.SHOP, Scene.PORT);
+        "Customers use the service \"%s\" on port %d."
+            .formatted(ExerciseContext.SHOP, ExerciseContext.PORT);
     if (new Database(lab).exists()) {
       customers +=
           "\nThe database \"%s\" is a file in a volume, served at http://localhost:%d/records."
@@ -182,7 +188,7 @@ final class ExerciseCommands {
         .examples("skein chaos exercise hint")
         .does(
             (context, arguments) -> {
-              var attempt = new Attempt(Labs.directory(context));
+              var attempt = new Attempt(ClusterSelector.directory(context));
               var hints = of(attempt.require()).hints();
               var given = attempt.nextHint();
               context.println(
@@ -210,7 +216,7 @@ final class ExerciseCommands {
                       .field("Parts", ExerciseCommands::parts)
                       .field("Seed", Attempt.Scored::seed)
                       .field("At", scored -> Instant.ofEpochMilli(scored.atMillis()).toString())
-                      .addAll(new Attempt(Labs.directory(context)).scores());
+                      .addAll(new Attempt(ClusterSelector.directory(context)).scores());
               return Filters.print(context, arguments, listing);
             });
   }
@@ -225,13 +231,13 @@ final class ExerciseCommands {
     return Leaf.of("", "Play the customers of the exercise that is under way, and its trouble.")
         .does(
             (context, arguments) -> {
-              var directory = Labs.directory(context);
+              var directory = ClusterSelector.directory(context);
               var attempt = new Attempt(directory);
               var begun = attempt.require();
               context.interrupts().arm();
               try (var _ = RunLock.take(directory)) {
-                new Proctor(
-                        Labs.of(context),
+                new ExerciseMonitor(
+                        ClusterSelector.of(context),
                         attempt,
                         begun,
                         of(begun),

@@ -1,7 +1,7 @@
 package dev.skein.chaos.command;
 
-import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Filters;
@@ -22,9 +22,9 @@ final class FaultListing {
         .examples("skein chaos list", "skein chaos list --format '{{.Name}}: {{.Summary}}'")
         .does(
             (context, arguments) -> {
-              var lab = Labs.present(context);
+              var lab = ClusterSelector.present(context);
               var missing = new HashMap<String, String>();
-              for (var fault : Catalogue.all()) {
+              for (var fault : FaultCatalogue.all()) {
                 lab.flatMap(fault::unsupported).ifPresent(why -> missing.put(fault.name(), why));
               }
               var listing =
@@ -40,12 +40,12 @@ final class FaultListing {
                       .field("Summary", "WHAT HAPPENS", Fault::summary)
                       .field("Lasting", Fault::lasting)
                       .field("Missing", fault -> missing.getOrDefault(fault.name(), ""));
-              return Filters.print(context, arguments, listing.addAll(Catalogue.all()));
+              return Filters.print(context, arguments, listing.addAll(FaultCatalogue.all()));
             });
   }
 
   static String[] names() {
-    return Catalogue.all().stream().map(Fault::name).toArray(String[]::new);
+    return FaultCatalogue.all().stream().map(Fault::name).toArray(String[]::new);
   }
 
   /// An example step with the fault, as written in experiment files.

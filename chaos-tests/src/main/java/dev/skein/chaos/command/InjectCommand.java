@@ -1,12 +1,12 @@
 package dev.skein.chaos.command;
 
-import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.fault.FaultJob;
-import dev.skein.chaos.fault.NotNowException;
-import dev.skein.chaos.fault.Site;
+import dev.skein.chaos.fault.FaultTarget;
+import dev.skein.chaos.fault.NoTargetException;
 import dev.skein.chaos.host.HostCluster;
 import dev.skein.chaos.host.HostNode;
-import dev.skein.chaos.host.OwnMachine;
+import dev.skein.chaos.host.LocalHost;
 import dev.skein.chaos.lab.Member;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -62,10 +62,10 @@ final class InjectCommand {
     }
     var name = context.environment().getOrDefault("SKEIN_NODE_HOSTNAME", "this node");
     var fault =
-        Catalogue.find(arguments.argument(0))
+        FaultCatalogue.find(arguments.argument(0))
             .orElseThrow(() -> new UsageException("unknown fault " + arguments.argument(0)));
     context.interrupts().arm();
-    var machine = OwnMachine.of(name, task, Path.of("").toAbsolutePath());
+    var machine = LocalHost.of(name, task, Path.of("").toAbsolutePath());
     try {
       if (!isFirst(machine.directory().resolve(DONE), arguments.text("once"))) {
         return ExitCode.SUCCESS;
@@ -74,10 +74,10 @@ final class InjectCommand {
       arguments.texts("other").forEach(text -> nodes.add(other(text)));
       var cluster = HostCluster.told(nodes, machine.directory());
       var site =
-          new Site(
+          new FaultTarget(
               cluster,
               machine,
-              Catalogue.options(fault, options(arguments.texts("set"))),
+              FaultCatalogue.options(fault, options(arguments.texts("set"))),
               duration(arguments, "deadman", Duration.ofMinutes(2)),
               new SplittableRandom(arguments.number("seed", 0)));
       var lasts = duration(arguments, "for", Duration.ofSeconds(10));
@@ -87,7 +87,7 @@ final class InjectCommand {
       }
       injection.end();
       return ExitCode.SUCCESS;
-    } catch (NotNowException e) {
+    } catch (NoTargetException e) {
       context.err().println(e.why());
       return FaultJob.NOT_NOW_CODE;
     }

@@ -1,15 +1,15 @@
 package dev.skein.chaos.command;
 
 import dev.skein.chaos.experiment.Experiment;
+import dev.skein.chaos.experiment.ExperimentPlan;
 import dev.skein.chaos.experiment.ExperimentReader;
 import dev.skein.chaos.experiment.ExperimentReader.Bad;
 import dev.skein.chaos.experiment.ExperimentReader.Good;
-import dev.skein.chaos.experiment.Plan;
 import dev.skein.chaos.experiment.ReportPage;
 import dev.skein.chaos.experiment.Run;
+import dev.skein.chaos.experiment.RunDisplay;
 import dev.skein.chaos.experiment.RunRecord;
 import dev.skein.chaos.experiment.RunStore;
-import dev.skein.chaos.experiment.Screen;
 import dev.skein.chaos.experiment.TimeFormat;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.cli.format.Listing;
@@ -120,9 +120,10 @@ final class RunCommands {
       return ExitCode.FAILURE;
     }
     var experiment = read.withSeed(arguments.number("seed", read.seed()));
-    var cluster = Labs.cluster(context, experiment.guard().requireLabel(), arguments.texts("via"));
-    var members = Plan.members(cluster, context::nanoTime);
-    var plan = Plan.of(experiment, members, fault -> fault.unsupported(cluster));
+    var cluster =
+        ClusterSelector.cluster(context, experiment.guard().requireLabel(), arguments.texts("via"));
+    var members = ExperimentPlan.members(cluster, context::nanoTime);
+    var plan = ExperimentPlan.of(experiment, members, fault -> fault.unsupported(cluster));
     if (arguments.is("dry-run")) {
       show(context, experiment, plan);
       return plan.refusals().isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;
@@ -134,10 +135,10 @@ final class RunCommands {
     }
     context.interrupts().arm();
     RunRecord run;
-    var store = new RunStore(Labs.directory(context));
-    try (var _ = RunLock.take(Labs.directory(context))) {
+    var store = new RunStore(ClusterSelector.directory(context));
+    try (var _ = RunLock.take(ClusterSelector.directory(context))) {
       var id = store.create(experiment.title(), context.now().atZone(context.zone()));
-      var screen = new Screen(context.out(), context.terminal(), context.columns());
+      var screen = new RunDisplay(context.out(), context.terminal(), context.columns());
       run =
           new Run(
                   cluster,
@@ -163,14 +164,14 @@ final class RunCommands {
 
   /// Fails if a named cluster has services of another run, which this run must not remove.
   private static void requireAlone(CommandContext context, Cluster cluster) throws IOException {
-    if (Labs.isNamed(context) && !cluster.experimentServices("").isEmpty()) {
+    if (ClusterSelector.isNamed(context) && !cluster.experimentServices("").isEmpty()) {
       throw new FailureException(
           "another experiment runs in this cluster, or was cut off; see: skein chaos status, and"
               + " skein chaos stop --all, with the same --host");
     }
   }
 
-  private static void show(CommandContext context, Experiment experiment, Plan plan) {
+  private static void show(CommandContext context, Experiment experiment, ExperimentPlan plan) {
     context.println("%s (seed %d)".formatted(experiment.title(), experiment.seed()));
     var lines = new ArrayList<>(List.of("AT\tSTEP\tWHAT\tFAULT\tTARGET\tOPTIONS"));
     for (var event : plan.events()) {
@@ -227,7 +228,7 @@ final class RunCommands {
             "skein chaos report --html report.html 20260102-150405-leader-dies")
         .does(
             (context, arguments) -> {
-              var store = new RunStore(Labs.directory(context));
+              var store = new RunStore(ClusterSelector.directory(context));
               var file = reportFile(arguments.text("html"));
               if (arguments.positional().isEmpty()) {
                 if (file != null) {

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Optional;
 
 /// The current exercise, stored as files in the lab's directory because each command is a process
-/// of its own. Each file has one writer: a command, or the [Proctor].
+/// of its own. Each file has one writer: a command, or the [ExerciseMonitor].
 public final class Attempt {
 
   private static final String BEGUN = "begun.json";
@@ -72,7 +72,7 @@ public final class Attempt {
       String failure) {
 
     /// A copy with the order book's current numbers.
-    Seen of(OrderBook book) {
+    Seen of(AcknowledgedWrites book) {
       return new Seen(
           struckMillis,
           victim,

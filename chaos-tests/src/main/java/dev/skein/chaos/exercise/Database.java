@@ -89,7 +89,7 @@ public record Database(Lab lab) {
     var image = file("image.tar").toString();
     Programs.output("tar", "-chf", image, "-C", String.valueOf(busybox.getParent()), "busybox");
     lab.skein("image import", image, NAME);
-    var password = Files.writeString(file("password"), Scene.PASSPHRASE);
+    var password = Files.writeString(file("password"), ExerciseContext.PASSPHRASE);
     lab.skein("secret create", NAME, password.toString());
     lab.skein("volume repository add --password-secret", NAME, NAME, repository);
     try (var script = Database.class.getResourceAsStream("database.sh")) {
@@ -100,7 +100,7 @@ public record Database(Lab lab) {
               .formatted(NAME, PORT, node, volume),
           new String(script.readAllBytes(), UTF_8));
     }
-    lab.await(Condition.converged(NAME), Scene.PATIENCE);
+    lab.await(Condition.converged(NAME), ExerciseContext.PATIENCE);
     lab.skein("service update --quiet --constraint-rm node.hostname==" + node, NAME);
   }
 
@@ -115,7 +115,7 @@ public record Database(Lab lab) {
   }
 
   /// Adds numbered records until the scene is over.
-  void write(Scene scene) {
+  void write(ExerciseContext scene) {
     for (var number = 1; !scene.isOver(); number++) {
       try {
         if (get("/cgi-bin/add?" + number).equals("stored")) {

@@ -29,7 +29,7 @@ public record Exercise(
     List<String> hints,
     String explanation,
     Duration par,
-    Plot plot,
+    Scenario plot,
     Goals goals,
     String source) {
 

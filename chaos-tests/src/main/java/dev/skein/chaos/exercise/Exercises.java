@@ -3,9 +3,9 @@ package dev.skein.chaos.exercise;
 import dev.skein.chaos.exercise.Exercise.Diagnosis;
 import dev.skein.chaos.exercise.Exercise.Prediction;
 import dev.skein.chaos.exercise.Goals.Goal;
-import dev.skein.chaos.exercise.Plot.Victim;
+import dev.skein.chaos.exercise.Scenario.Victim;
 import dev.skein.chaos.experiment.ExperimentReader;
-import dev.skein.chaos.experiment.Problem;
+import dev.skein.chaos.experiment.FileProblem;
 import dev.skein.chaos.experiment.YamlField;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.framework.FailureException;
@@ -63,7 +63,7 @@ public final class Exercises {
   ///
   /// @throws FailureException with all problems and their lines
   public static Exercise read(String file, String yaml) throws FailureException {
-    var problems = new ArrayList<Problem>();
+    var problems = new ArrayList<FileProblem>();
     var root = YamlField.parse("exercise", yaml, problems);
     root.fields(
         "title",
@@ -94,14 +94,14 @@ public final class Exercises {
             goals(root.get("check"), plot),
             yaml);
     if (!problems.isEmpty()) {
-      problems.sort(Comparator.comparingInt(Problem::line));
+      problems.sort(Comparator.comparingInt(FileProblem::line));
       throw new FailureException(
           String.join("\n", problems.stream().map(each -> each.in(file)).toList()));
     }
     return exercise;
   }
 
-  private static Plot plot(YamlField root) {
+  private static Scenario plot(YamlField root) {
     var setup = root.get("setup");
     setup.fields("victim", "replicas", "managers", "workers", "isolated", "database");
     var victim = setup.get("victim").choice(Victim.values()).orElse(Victim.NONE);
@@ -114,7 +114,7 @@ public final class Exercises {
             || trouble.stream().anyMatch(each -> !each.has("for") && !each.has("wait")))) {
       root.get("repeat").wrong("repeat: needs steps, each with \"for\" or \"wait\"");
     }
-    return new Plot(
+    return new Scenario(
         setup.get("managers").number(1, 9).orElse(0L).intValue(),
         setup.get("workers").number(1, DevCluster.NODES_MAX).orElse(0L).intValue(),
         replicas,
@@ -124,7 +124,7 @@ public final class Exercises {
         repeat);
   }
 
-  private static Plot.Step step(YamlField step, YamlField setup, Victim victim, int replicas) {
+  private static Scenario.Step step(YamlField step, YamlField setup, Victim victim, int replicas) {
     if (step.has("release")) {
       step.fields("release");
       var line = text(step.get("release"));
@@ -138,17 +138,17 @@ public final class Exercises {
       step.fields("destroy");
       var what = step.get("destroy").choice(Destroyed.values()).orElse(Destroyed.CLUSTER);
       if (what == Destroyed.CLUSTER) {
-        return Scene::destroyCluster;
+        return ExerciseContext::destroyCluster;
       }
       if (what == Destroyed.DATABASE) {
         var hasDatabase = isSet(setup.get("database")) && isSet(setup.get("isolated"));
         if (victim != Victim.WORKER || !hasDatabase) {
           step.wrong("this needs setup: {victim: worker, isolated: true, database: true}");
         }
-        return Scene::destroyDatabase;
+        return ExerciseContext::destroyDatabase;
       }
       requireVictim(step, victim);
-      return Scene::destroyOtherManagers;
+      return ExerciseContext::destroyOtherManagers;
     }
     requireVictim(step, victim);
     var fields = step.fields("fault", "options", "for", "jitter");
@@ -169,13 +169,13 @@ public final class Exercises {
     };
   }
 
-  private static Plot.Step pause(YamlField step, String field) {
+  private static Scenario.Step pause(YamlField step, String field) {
     var least = duration(step.get(field));
     var jitter = duration(step.get("jitter"));
     return scene -> scene.sleep(least, jitter);
   }
 
-  private static Goals goals(YamlField check, Plot plot) {
+  private static Goals goals(YamlField check, Scenario plot) {
     check.fields("managers", "replicas", "nodes", "also");
     var managers = check.get("managers");
     var others = check.get("also").list(LIST_MAX, each -> each.choice(Goal.values()));
@@ -210,7 +210,7 @@ public final class Exercises {
 
   /// A positive duration; zero if absent.
   private static Duration duration(YamlField field) {
-    var duration = field.duration(Proctor.LIMIT);
+    var duration = field.duration(ExerciseMonitor.LIMIT);
     if (duration.isPresent() && duration.get().toMillis() == 0) {
       field.wrong("a duration must be at least 1ms");
     }

@@ -36,7 +36,7 @@ public record Goals(int managers, int replicas, int nodes, List<Goal> others) {
   }
 
   /// A sentence for each goal that is not reached.
-  public List<String> unmet(Scene scene) throws IOException {
+  public List<String> unmet(ExerciseContext scene) throws IOException {
     var lab = scene.lab();
     var missing = new ArrayList<String>();
     if (managers != 0) {
@@ -49,7 +49,9 @@ public record Goals(int managers, int replicas, int nodes, List<Goal> others) {
       }
     }
     var desired =
-        lab.status(Scene.SHOP).map(status -> Json.number(status, "DesiredTasks", 0)).orElse(0L);
+        lab.status(ExerciseContext.SHOP)
+            .map(status -> Json.number(status, "DesiredTasks", 0))
+            .orElse(0L);
     // The service's own count of running tasks includes those of dead nodes.
     var running = scene.shopTasks("").size();
     if (desired < replicas) {
@@ -59,11 +61,11 @@ public record Goals(int managers, int replicas, int nodes, List<Goal> others) {
       missing.add("%d of %d replicas of shop run".formatted(running, desired));
     }
     if (nodes > 0) {
-      var on = lab.nodes().size() - SwitchOff.off(lab).size();
+      var on = lab.nodes().size() - PowerOff.off(lab).size();
       if (on > nodes) {
         missing.add("%d machines are on, there should be %d".formatted(on, nodes));
       }
-      missing.addAll(SwitchOff.tooEarly(lab));
+      missing.addAll(PowerOff.tooEarly(lab));
     }
     if (new Database(lab).exists()) {
       new Database(lab).unmet().ifPresent(missing::add);
@@ -76,14 +78,15 @@ public record Goals(int managers, int replicas, int nodes, List<Goal> others) {
     return missing;
   }
 
-  private static boolean holds(Goal goal, Scene scene) throws IOException {
+  private static boolean holds(Goal goal, ExerciseContext scene) throws IOException {
     var lab = scene.lab();
     var victim = scene.victim();
     return switch (goal) {
       case ORIGINAL_RELEASE ->
           Json.array(
-                  lab.object("/services/" + Scene.SHOP), "Spec.TaskTemplate.ContainerSpec.Command")
-              .equals(Json.strings(Scene.RELEASE));
+                  lab.object("/services/" + ExerciseContext.SHOP),
+                  "Spec.TaskTemplate.ContainerSpec.Command")
+              .equals(Json.strings(ExerciseContext.RELEASE));
       case DRAINED ->
           Json.text(lab.object("/nodes/" + victim), "Spec.Availability").equals("drain")
               && scene.shopTasks(victim).isEmpty();

@@ -29,7 +29,7 @@ final class WriteProbe implements AutoCloseable {
   private final Lab lab;
   private final LongSupplier nanoTime;
   private volatile boolean stopped;
-  private final OrderBook book = new OrderBook();
+  private final AcknowledgedWrites book = new AcknowledgedWrites();
   private final AtomicLong attempts = new AtomicLong();
   private volatile long lastNanos;
   private volatile long longestGapNanos;
@@ -53,7 +53,7 @@ final class WriteProbe implements AutoCloseable {
 
   private void run(Lock ordering) {
     var number = 0;
-    while (!stopped && number < OrderBook.NUMBERS_MAX) {
+    while (!stopped && number < AcknowledgedWrites.NUMBERS_MAX) {
       attempts.incrementAndGet();
       number++;
       ordering.lock();
@@ -101,7 +101,7 @@ final class WriteProbe implements AutoCloseable {
   }
 
   /// The acknowledged numbers and their losses.
-  OrderBook book() {
+  AcknowledgedWrites book() {
     return book;
   }
 

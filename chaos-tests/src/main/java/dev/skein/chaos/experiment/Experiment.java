@@ -21,7 +21,7 @@ public record Experiment(
     List<Step> method,
     List<Abort> abort,
     Guard guard,
-    List<Check> verify,
+    List<FinalCheck> verify,
     Duration convergeWithin) {
 
   /// The load on the cluster during the run.
@@ -72,7 +72,11 @@ public record Experiment(
   /// @param lasts duration; zero for a fault that does not last
   /// @param options all options of the fault, checked
   public record Step(
-      Duration at, Fault fault, Target target, Duration lasts, Map<String, String> options) {
+      Duration at,
+      Fault fault,
+      TargetSelector target,
+      Duration lasts,
+      Map<String, String> options) {
 
     /// The fault's end, as time since the start of the method.
     public Duration end() {

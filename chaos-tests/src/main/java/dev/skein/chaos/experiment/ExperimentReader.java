@@ -10,8 +10,8 @@ import dev.skein.chaos.experiment.Experiment.Measure;
 import dev.skein.chaos.experiment.Experiment.Mode;
 import dev.skein.chaos.experiment.Experiment.Probe;
 import dev.skein.chaos.experiment.Experiment.Step;
-import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.FaultCatalogue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -40,7 +40,7 @@ public final class ExperimentReader {
   private static final Pattern COMPARISON = Pattern.compile("([a-z_]+)\\s*>\\s*(\\S+)");
   private static final Pattern CONVERGED = Pattern.compile("converged\\s*<\\s*(\\S+)");
 
-  private final List<Problem> problems = new ArrayList<>();
+  private final List<FileProblem> problems = new ArrayList<>();
   private Duration convergeWithin = CONVERGE_DEFAULT;
 
   private ExperimentReader() {}
@@ -52,7 +52,7 @@ public final class ExperimentReader {
   public record Good(Experiment experiment) implements Reading {}
 
   /// The file's problems, by line.
-  public record Bad(List<Problem> problems) implements Reading {}
+  public record Bad(List<FileProblem> problems) implements Reading {}
 
   /// Reads an experiment from YAML.
   public static Reading read(String text) {
@@ -86,7 +86,7 @@ public final class ExperimentReader {
             guard,
             checks,
             convergeWithin);
-    problems.sort(Comparator.comparingInt(Problem::line));
+    problems.sort(Comparator.comparingInt(FileProblem::line));
     return problems.isEmpty() ? new Good(experiment) : new Bad(List.copyOf(problems));
   }
 
@@ -168,18 +168,19 @@ public final class ExperimentReader {
     return Optional.of(new Step(at.get(), fault.get(), target.get(), lasts, options.get()));
   }
 
-  private Optional<Target> target(YamlField field) {
+  private Optional<TargetSelector> target(YamlField field) {
     var word = field.text(63);
-    var target = word.flatMap(Target::of);
+    var target = word.flatMap(TargetSelector::of);
     if (word.isPresent() && target.isEmpty()) {
-      field.wrong("target: \"%s\" is none; possible are %s".formatted(word.get(), Target.POSSIBLE));
+      field.wrong(
+          "target: \"%s\" is none; possible are %s".formatted(word.get(), TargetSelector.POSSIBLE));
     }
     return target;
   }
 
   /// Reads a fault's name.
   public static Optional<Fault> fault(YamlField field) {
-    return field.choice(words(Catalogue.all().toArray(Fault[]::new), Fault::name));
+    return field.choice(words(FaultCatalogue.all().toArray(Fault[]::new), Fault::name));
   }
 
   /// Reads the options of a step's fault, and adds the defaults.
@@ -192,7 +193,7 @@ public final class ExperimentReader {
       }
     }
     try {
-      return Optional.of(Catalogue.options(fault, given));
+      return Optional.of(FaultCatalogue.options(fault, given));
     } catch (IllegalArgumentException e) {
       (options == null ? step : options).wrong(String.valueOf(e.getMessage()));
       return Optional.empty();
@@ -224,14 +225,14 @@ public final class ExperimentReader {
         field.get("deadman").duration(TIME_MAX).orElse(Guard.DEFAULT.deadman()));
   }
 
-  private Optional<Check> check(YamlField field) {
+  private Optional<FinalCheck> check(YamlField field) {
     var given = field.text(60).orElse("");
     var bounded = CONVERGED.matcher(given);
     if (bounded.matches()) {
       convergeWithin = field.duration(bounded.group(1), TIME_MAX).orElse(CONVERGE_DEFAULT);
-      return Optional.of(Check.CONVERGED);
+      return Optional.of(FinalCheck.CONVERGED);
     }
-    var checks = words(Check.values(), Check::word);
+    var checks = words(FinalCheck.values(), FinalCheck::word);
     if (!checks.containsKey(given)) {
       field.wrong(
           "verify: unknown \"%s\"; possible are %s, and converged<30s"

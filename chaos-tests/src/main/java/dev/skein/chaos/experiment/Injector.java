@@ -1,9 +1,9 @@
 package dev.skein.chaos.experiment;
 
 import dev.skein.chaos.experiment.RunRecord.Bar;
+import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.fault.NotNowException;
-import dev.skein.chaos.fault.Site;
+import dev.skein.chaos.fault.NoTargetException;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Member;
 import java.io.IOException;
@@ -28,10 +28,10 @@ final class Injector {
   private static final Duration LOOK_AGAIN = Duration.ofMillis(200);
 
   private final Cluster cluster;
-  private final Plan.Entry entry;
+  private final ExperimentPlan.Entry entry;
   private final Experiment experiment;
   private final Journal journal;
-  private final Quorum quorum;
+  private final QuorumGuard quorum;
   private final Duration quorumWithin;
   private final CountDownLatch stop;
   private final Thread thread;
@@ -46,10 +46,10 @@ final class Injector {
   /// @param stop ends all faults early when it is counted down
   Injector(
       Cluster cluster,
-      Plan.Entry entry,
+      ExperimentPlan.Entry entry,
       Experiment experiment,
       Journal journal,
-      Quorum quorum,
+      QuorumGuard quorum,
       Duration quorumWithin,
       CountDownLatch stop) {
     this.cluster = cluster;
@@ -116,7 +116,7 @@ final class Injector {
       if (step.fault().lasting()) {
         journal.say("%s at %s has ended".formatted(step.fault().name(), node));
       }
-    } catch (NotNowException e) {
+    } catch (NoTargetException e) {
       endMillis = journal.nowMillis();
       state = "skipped: " + e.why();
       journal.say("step %d %s is %s".formatted(entry.number(), label(), state));
@@ -132,7 +132,7 @@ final class Injector {
   /// Chooses a node, and waits until the managers can do without it.
   ///
   /// @return empty if the run was ended meanwhile
-  /// @throws NotNowException if they can't in time
+  /// @throws NoTargetException if they can't in time
   private Optional<Member> awaitTurn(Experiment.Step step)
       throws IOException, InterruptedException {
     if (!step.fault().lasting()) {
@@ -149,7 +149,7 @@ final class Injector {
         return Optional.of(chosen);
       }
       if (journal.nowMillis() - begin >= quorumWithin.toMillis()) {
-        throw new NotNowException(refusal.get());
+        throw new NoTargetException(refusal.get());
       }
       if (!state.equals(WAITS_FOR_MANAGERS) && journal.nowMillis() - begin > UNTOLD.toMillis()) {
         state = WAITS_FOR_MANAGERS;
@@ -176,19 +176,20 @@ final class Injector {
             .formatted(
                 step.fault().name(),
                 node,
-                step.target().kind() == Target.Kind.NAMED ? "" : " (" + step.target() + ")",
+                step.target().kind() == TargetSelector.Kind.NAMED ? "" : " (" + step.target() + ")",
                 step.options().isEmpty() ? "" : " " + step.options()));
-    var site = new Site(cluster, chosen, step.options(), experiment.guard().deadman(), random);
+    var site =
+        new FaultTarget(cluster, chosen, step.options(), experiment.guard().deadman(), random);
     try {
       return step.fault().inject(step.fault().lasting() ? site.lasting(step.lasts()) : site);
-    } catch (NotNowException e) {
+    } catch (NoTargetException e) {
       // Nothing was injected. After any other failure, the fault may be partly in force.
       give(step, chosen);
       throw e;
     }
   }
 
-  private Member choose(Target target) throws IOException {
+  private Member choose(TargetSelector target) throws IOException {
     return switch (target.kind()) {
       case LEADER -> any(List.of(cluster.leader(LEADER_WITHIN)));
       case FOLLOWER -> any(cluster.followers(LEADER_WITHIN));
@@ -211,7 +212,7 @@ final class Injector {
       }
     }
     if (alive.isEmpty()) {
-      throw new NotNowException(forbidden);
+      throw new NoTargetException(forbidden);
     }
     return alive.get(random.nextInt(alive.size()));
   }

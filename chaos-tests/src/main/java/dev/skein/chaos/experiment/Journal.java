@@ -23,9 +23,9 @@ final class Journal implements AutoCloseable {
   private final LongSupplier nanoTime;
   private final long begin;
   private final List<TimelineEntry> lines = new ArrayList<>();
-  private final Screen screen;
+  private final RunDisplay screen;
 
-  Journal(Path file, Screen screen, LongSupplier nanoTime) throws IOException {
+  Journal(Path file, RunDisplay screen, LongSupplier nanoTime) throws IOException {
     this.file = Files.newBufferedWriter(file);
     this.screen = screen;
     this.nanoTime = nanoTime;

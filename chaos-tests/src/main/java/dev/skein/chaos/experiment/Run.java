@@ -6,7 +6,7 @@ import dev.skein.chaos.experiment.RunRecord.Outcome;
 import dev.skein.chaos.history.History;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
-import dev.skein.chaos.workload.Audit;
+import dev.skein.chaos.workload.WorkloadChecks;
 import dev.skein.cli.framework.Interrupts;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -35,9 +35,9 @@ public final class Run {
 
   private final Cluster cluster;
   private final Experiment experiment;
-  private final Plan plan;
+  private final ExperimentPlan plan;
   private final Path directory;
-  private final Screen screen;
+  private final RunDisplay screen;
   private final Interrupts interrupts;
   private final LongSupplier nanoTime;
   private final List<Injector> injectors = new ArrayList<>();
@@ -50,9 +50,9 @@ public final class Run {
   public Run(
       Cluster cluster,
       Experiment experiment,
-      Plan plan,
+      ExperimentPlan plan,
       Path directory,
-      Screen screen,
+      RunDisplay screen,
       Interrupts interrupts,
       LongSupplier nanoTime) {
     this.cluster = cluster;
@@ -78,7 +78,7 @@ public final class Run {
       long acknowledged;
       try (watching) {
         journal.say("%s (seed %d)".formatted(experiment.title(), experiment.seed()));
-        var load = Load.start(cluster, experiment, history, nanoTime);
+        var load = ExperimentLoad.start(cluster, experiment, history, nanoTime);
         try (load;
             var steady =
                 new SteadyState(cluster, experiment.steadyState(), load, watching, nanoTime)) {
@@ -86,7 +86,7 @@ public final class Run {
           end = judge(end, journal, watching, load, history);
         }
         acknowledged = load.workload().acknowledged();
-        Load.removeAll(cluster);
+        ExperimentLoad.removeAll(cluster);
       }
       screen.erase();
       journal.say("%s: %s".formatted(end.outcome(), end.why()));
@@ -103,14 +103,14 @@ public final class Run {
           recoveredMillis,
           injectors.stream().map(Injector::bar).toList(),
           watching.leads(),
-          WriteSeconds.of(history.operations(), journal.beginNanos()),
+          WriteStatistics.of(history.operations(), journal.beginNanos()),
           watching.unconverged(),
           verdicts,
           journal.lines());
     }
   }
 
-  private End run(Journal journal, RunMonitor watching, Load load, SteadyState steady)
+  private End run(Journal journal, RunMonitor watching, ExperimentLoad load, SteadyState steady)
       throws InterruptedException {
     var gate = awaitSteady(steady, journal, watching, STEADY_WITHIN);
     if (gate.isPresent()) {
@@ -118,7 +118,8 @@ public final class Run {
     }
     journal.say("the cluster is in its steady state");
     load.workload().takeLongestGap();
-    var quorum = new Quorum(new ApiVoters(cluster), !experiment.guard().anyManagers(), nanoTime);
+    var quorum =
+        new QuorumGuard(new ApiManagerStates(cluster), !experiment.guard().anyManagers(), nanoTime);
     for (var entry : plan.entries()) {
       var injector = new Injector(cluster, entry, experiment, journal, quorum, QUORUM_WITHIN, stop);
       injectors.add(injector);
@@ -181,7 +182,8 @@ public final class Run {
   }
 
   /// Watches until all faults have ended. Returns why the run ended early; empty if it did not.
-  private Optional<End> watch(Journal journal, RunMonitor watching, Load load, SteadyState steady) {
+  private Optional<End> watch(
+      Journal journal, RunMonitor watching, ExperimentLoad load, SteadyState steady) {
     while (!injectors.stream().allMatch(Injector::isOver)) {
       picture(journal, watching);
       if (interrupts.await(TICK_NANOS)) {
@@ -219,7 +221,8 @@ public final class Run {
     return Optional.empty();
   }
 
-  private End judge(End end, Journal journal, RunMonitor watching, Load load, History history)
+  private End judge(
+      End end, Journal journal, RunMonitor watching, ExperimentLoad load, History history)
       throws InterruptedException {
     if (end.outcome() == Outcome.NOT_STEADY || end.outcome() == Outcome.INTERRUPTED) {
       return end;
@@ -228,7 +231,7 @@ public final class Run {
     load.workload().stopClients();
     // The check reports watchers that still lack events.
     load.workload().awaitWatchers(LOOK.plus(LOOK));
-    var audit = new Audit(cluster.entries(), load.settings(), nanoTime);
+    var audit = new WorkloadChecks(cluster.entries(), load.settings(), nanoTime);
     var found =
         new ArrayList<Verdict>(
             audit.of(history, load.workload().lastChange(), watching.reigns(), JUDGE_WITHIN));
@@ -244,7 +247,9 @@ public final class Run {
           .filter(verdict -> verdict.check().equals(check.verdict()))
           .findFirst()
           .map(Run::judged)
-          .map(judged -> check == Check.SLOTS_UNIQUE ? limited(judged, watching.slots()) : judged)
+          .map(
+              judged ->
+                  check == FinalCheck.SLOTS_UNIQUE ? limited(judged, watching.slots()) : judged)
           .or(() -> converged(check))
           .ifPresent(verdicts::add);
     }
@@ -255,11 +260,11 @@ public final class Run {
   }
 
   /// Why a check can't be made from here; empty if it can.
-  private Optional<String> unseen(Check check, RunMonitor watching) {
-    if (check == Check.ONE_LEADER_PER_TERM && !watching.seesTerms()) {
+  private Optional<String> unseen(FinalCheck check, RunMonitor watching) {
+    if (check == FinalCheck.ONE_LEADER_PER_TERM && !watching.seesTerms()) {
       return Optional.of("terms are in the managers' logs, which can't be read from here");
     }
-    if (check == Check.EQUAL_STATES && cluster.entries().size() < cluster.managers().size()) {
+    if (check == FinalCheck.EQUAL_STATES && cluster.entries().size() < cluster.managers().size()) {
       return Optional.of(
           "only %d of %d managers are asked; name the others too: --via HOST"
               .formatted(cluster.entries().size(), cluster.managers().size()));
@@ -276,8 +281,8 @@ public final class Run {
         .orElse(judged);
   }
 
-  private Optional<Judged> converged(Check check) {
-    if (check != Check.CONVERGED) {
+  private Optional<Judged> converged(FinalCheck check) {
+    if (check != FinalCheck.CONVERGED) {
       return Optional.empty();
     }
     return Optional.of(

@@ -112,7 +112,7 @@ final class RunMonitor implements AutoCloseable {
   }
 
   private void watchTasks() {
-    var prefix = Load.services(cluster);
+    var prefix = ExperimentLoad.services(cluster);
     for (var entry : cluster.entries()) {
       try {
         var observer = new Observer(entry, ANSWER_SECONDS, nanoTime);

@@ -19,14 +19,14 @@ final class SteadyState implements AutoCloseable {
   private static final Duration HTTP_PAUSE = Duration.ofMillis(100);
 
   private final List<Hypothesis> hypotheses;
-  private final Load load;
+  private final ExperimentLoad load;
   private final RunMonitor watching;
   private final Map<Integer, MeshProbe> meshes = new HashMap<>();
 
   SteadyState(
       Cluster cluster,
       List<Hypothesis> hypotheses,
-      Load load,
+      ExperimentLoad load,
       RunMonitor watching,
       LongSupplier nanoTime) {
     this.hypotheses = hypotheses;

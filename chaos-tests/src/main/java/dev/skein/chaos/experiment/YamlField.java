@@ -28,28 +28,28 @@ public final class YamlField {
   private final String name;
   private final @Nullable Node node;
   private final Map<String, YamlField> fields = new LinkedHashMap<>();
-  private final List<Problem> problems;
+  private final List<FileProblem> problems;
 
-  private YamlField(String name, @Nullable Node node, List<Problem> problems) {
+  private YamlField(String name, @Nullable Node node, List<FileProblem> problems) {
     this.name = name;
     this.node = node;
     this.problems = problems;
   }
 
   /// The root of a document; absent, with a problem, unless the text is YAML.
-  public static YamlField parse(String name, String text, List<Problem> problems) {
+  public static YamlField parse(String name, String text, List<FileProblem> problems) {
     Node root = null;
     try {
       if (text.length() > CHARS_MAX) {
-        problems.add(new Problem(1, "more than %d characters".formatted(CHARS_MAX)));
+        problems.add(new FileProblem(1, "more than %d characters".formatted(CHARS_MAX)));
       } else {
         root = YamlDocument.parse(text);
         if (root == null) {
-          problems.add(new Problem(1, "the file is empty"));
+          problems.add(new FileProblem(1, "the file is empty"));
         }
       }
     } catch (YamlDocument.InvalidException e) {
-      problems.add(new Problem(e.line(), String.valueOf(e.getMessage())));
+      problems.add(new FileProblem(e.line(), String.valueOf(e.getMessage())));
     }
     return new YamlField(name, root, problems);
   }
@@ -62,7 +62,7 @@ public final class YamlField {
   /// Reports a problem with this value, unless it is absent.
   public void wrong(String message) {
     if (node != null) {
-      problems.add(new Problem(YamlDocument.line(node), message));
+      problems.add(new FileProblem(YamlDocument.line(node), message));
     }
   }
 

@@ -26,7 +26,7 @@ final class ClientFaults {
             ClientFaults::hold));
   }
 
-  private static Injection hold(Site site) throws IOException {
+  private static Injection hold(FaultTarget site) throws IOException {
     // Nothing to undo if this process dies: its connections end with it.
     var deadman = site.arm(List.of());
     var flood =

@@ -1,8 +1,8 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
-import dev.skein.chaos.lab.Detached;
-import dev.skein.cli.dev.Clocks;
+import dev.skein.chaos.lab.DetachedShell;
+import dev.skein.cli.dev.FakeClocks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -39,7 +39,7 @@ final class ClockFaults {
             "The time of day jumps by an offset and jumps back at the end. Nothing may expire all"
                 + " at once, no task may be taken for dead, and no order of events may come from"
                 + " clocks of different machines.",
-            List.of(Need.CLOCK),
+            List.of(FaultRequirement.CLOCK),
             true,
             List.of(BY),
             ClockFaults::offset),
@@ -49,7 +49,7 @@ final class ClockFaults {
             "The time of day jumps ahead, back past the true one, and to the true one, over and"
                 + " over. Durations must not be taken from it: nothing that waits may wait for an"
                 + " hour or end at once, and no node may be given up.",
-            List.of(Need.CLOCK),
+            List.of(FaultRequirement.CLOCK),
             true,
             List.of(
                 new Option("by", "1h", "[1-9][0-9]{0,3}[smhd]", "how far, both ways: 30s, 1h"),
@@ -57,27 +57,27 @@ final class ClockFaults {
             ClockFaults::jump));
   }
 
-  private static Injection offset(Site site) throws IOException {
-    var clock = site.node().beside(Clocks.FILE);
+  private static Injection offset(FaultTarget site) throws IOException {
+    var clock = site.node().beside(FakeClocks.FILE);
     var deadman = site.arm(List.of(List.of("sh", "-c", "echo +0s >\"$0\"", clock.toString())));
     Files.writeString(clock, site.text("by") + "\n");
     return () -> {
-      Clocks.reset(clock);
+      FakeClocks.reset(clock);
       deadman.disarm();
     };
   }
 
-  private static Injection jump(Site site) throws IOException {
-    var clock = site.node().beside(Clocks.FILE);
+  private static Injection jump(FaultTarget site) throws IOException {
+    var clock = site.node().beside(FakeClocks.FILE);
     var going = site.node().beside("jumping");
     if (Files.exists(going)) {
-      throw new NotNowException("the clock of " + site.node().name() + " jumps already");
+      throw new NoTargetException("the clock of " + site.node().name() + " jumps already");
     }
     var by = site.text("by");
     Files.createFile(going);
     var deadman = site.arm(List.of(List.of("rm", "-f", going.toString())));
     // Once the file is gone, the script sets the clock right and ends.
-    var jumps = Detached.start(JUMPS, going, clock, "+" + by, "-" + by, site.text("every"));
+    var jumps = DetachedShell.start(JUMPS, going, clock, "+" + by, "-" + by, site.text("every"));
     return () -> {
       Files.deleteIfExists(going);
       jumps.onExit().join();

@@ -1,10 +1,10 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
-import dev.skein.chaos.lab.Detached;
+import dev.skein.chaos.lab.DetachedShell;
 import dev.skein.chaos.lab.Disk;
 import dev.skein.chaos.lab.LabNode;
-import dev.skein.chaos.lab.Tracer;
+import dev.skein.chaos.lab.SyscallInjector;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -40,19 +40,19 @@ final class DiskFaults {
                 + " ahead. A manager that cannot store its log must stop rather than acknowledge;"
                 + " the others go on. Once there is room again, it starts and catches up.",
             DiskFaults::fill,
-            Need.DISK),
+            FaultRequirement.DISK),
         Fault.of(
             "disk.freeze",
             "The node's disk hangs",
             "Each write waits until the fault ends (fsfreeze). A leader that cannot write must give"
                 + " way; nothing that it had not stored may be acknowledged.",
             DiskFaults::freeze,
-            Need.DISK),
+            FaultRequirement.DISK),
         new Fault(
             "disk.slow",
             "The node's disk hangs again and again",
             "The disk is frozen for a while, then goes on for as long, over and over.",
-            List.of(Need.DISK),
+            List.of(FaultRequirement.DISK),
             true,
             List.of(new Option("ms", "200", "[1-9][0-9]{1,2}", "milliseconds of each, to 999")),
             DiskFaults::slow),
@@ -63,7 +63,7 @@ final class DiskFaults {
                 + " manager must stop within seconds and never acknowledge what it could not store."
                 + " What was not fsynced is lost.",
             DiskFaults::fail,
-            Need.DISK),
+            FaultRequirement.DISK),
         new Fault(
             "disk.sync-fail",
             "The node's disk fails to fsync, while reads and writes go on",
@@ -71,7 +71,7 @@ final class DiskFaults {
                 + " calls, which slows it down too). What the kernel took and could not store is"
                 + " lost without another word, so that trying again proves nothing: a manager must"
                 + " stop within seconds and acknowledge nothing that a majority has not stored.",
-            List.of(Need.TRACER),
+            List.of(FaultRequirement.TRACER),
             true,
             List.of(
                 new Option("which", "all", "all|first", "all of them, or each thread's first one")),
@@ -83,10 +83,10 @@ final class DiskFaults {
                 + " restart each acknowledged write must still be there, and the term and vote that"
                 + " the node had given.",
             DiskFaults::cutPower,
-            Need.DISK));
+            FaultRequirement.DISK));
   }
 
-  private static Injection fill(Site site) throws IOException {
+  private static Injection fill(FaultTarget site) throws IOException {
     var node = site.node();
     var file = node.data().resolve(FILLING);
     var undo = new ArrayList<>(List.of(List.of("rm", "-f", file.toString())));
@@ -123,7 +123,7 @@ final class DiskFaults {
     }
   }
 
-  private static Injection freeze(Site site) throws IOException {
+  private static Injection freeze(FaultTarget site) throws IOException {
     var data = site.node().data().toString();
     site.arm(List.of(List.of("fsfreeze", "-u", data), site.startCommand()));
     Programs.output("fsfreeze", "-f", data);
@@ -134,13 +134,13 @@ final class DiskFaults {
     };
   }
 
-  private static Injection slow(Site site) throws IOException {
+  private static Injection slow(FaultTarget site) throws IOException {
     var data = site.node().data().toString();
     var going = site.node().beside("slow");
     Files.createFile(going);
     site.arm(List.of(List.of("rm", "-f", going.toString()), site.startCommand()));
     // The script ends by itself and leaves the disk thawed; killing it could leave the disk frozen.
-    var pulse = Detached.start(PULSE, going, data, site.text("ms"));
+    var pulse = DetachedShell.start(PULSE, going, data, site.text("ms"));
     return () -> {
       Files.deleteIfExists(going);
       pulse.onExit().join();
@@ -148,7 +148,7 @@ final class DiskFaults {
     };
   }
 
-  private static Injection fail(Site site) throws IOException {
+  private static Injection fail(FaultTarget site) throws IOException {
     site.arm(remount(site));
     var processes = site.node().breakDisk();
     return () -> {
@@ -157,20 +157,20 @@ final class DiskFaults {
     };
   }
 
-  private static Injection failSync(Site site) throws IOException {
+  private static Injection failSync(FaultTarget site) throws IOException {
     var error = "error=EIO" + (site.text("which").equals("first") ? ":when=1" : "");
     var tracer = site.node().beside("tracer.pid");
     // Ending the tracer releases the daemon, which usually has ended by then.
     var end = List.of("sh", "-c", "kill \"$(cat \"$0\")\"; rm \"$0\"", tracer.toString());
     site.arm(List.of(end, site.startCommand()));
-    Tracer.attach(site.node(), "fsync,fdatasync", error, tracer, site.deadman());
+    SyscallInjector.attach(site.node(), "fsync,fdatasync", error, tracer, site.deadman());
     return () -> {
       Programs.succeeds(end.toArray(String[]::new));
       site.restart();
     };
   }
 
-  private static Injection cutPower(Site site) throws IOException {
+  private static Injection cutPower(FaultTarget site) throws IOException {
     site.arm(remount(site));
     site.node().cutPower();
     return site::restart;
@@ -178,7 +178,7 @@ final class DiskFaults {
 
   /// A file system that was shut down writes nothing more, so its image can be mounted a second
   /// time.
-  private static List<List<String>> remount(Site site) throws IOException {
+  private static List<List<String>> remount(FaultTarget site) throws IOException {
     return List.of(List.of("umount", "-l", site.node().data().toString()), site.startCommand());
   }
 }

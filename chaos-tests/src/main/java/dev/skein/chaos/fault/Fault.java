@@ -1,7 +1,7 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Machine;
+import dev.skein.chaos.lab.FaultableHost;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -19,7 +19,7 @@ public record Fault(
     String name,
     String summary,
     String explanation,
-    List<Need> needs,
+    List<FaultRequirement> needs,
     boolean lasting,
     List<Option> options,
     Action action) {
@@ -36,12 +36,12 @@ public record Fault(
   @FunctionalInterface
   public interface Action {
     /// Injects the fault.
-    Injection inject(Site site) throws IOException;
+    Injection inject(FaultTarget site) throws IOException;
   }
 
   /// Injects the fault at a site; by a job if this process can't reach the node. Undoes a failed
   /// injection at once.
-  public Injection inject(Site site) throws IOException {
+  public Injection inject(FaultTarget site) throws IOException {
     var here = site.named(name);
     var cluster = site.cluster();
     cluster.note("inject %s at %s %s".formatted(name, site.member().name(), site.options()));
@@ -52,9 +52,9 @@ public record Fault(
     };
   }
 
-  private Injection injectOrUndo(Site site) throws IOException {
+  private Injection injectOrUndo(FaultTarget site) throws IOException {
     try {
-      return needs.isEmpty() || site.member() instanceof Machine
+      return needs.isEmpty() || site.member() instanceof FaultableHost
           ? action.inject(site)
           : FaultJob.send(this, site);
     } catch (IOException | RuntimeException | Error e) {
@@ -73,7 +73,8 @@ public record Fault(
   }
 
   /// A fault without options that lasts until it is ended.
-  static Fault of(String name, String summary, String explanation, Action action, Need... needs) {
+  static Fault of(
+      String name, String summary, String explanation, Action action, FaultRequirement... needs) {
     return new Fault(name, summary, explanation, List.of(needs), true, List.of(), action);
   }
 }

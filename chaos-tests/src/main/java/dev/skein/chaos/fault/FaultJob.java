@@ -7,7 +7,7 @@ import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Member;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.LogFrames;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import dev.skein.model.RealTime;
@@ -66,7 +66,7 @@ public final class FaultJob {
   }
 
   /// Sends a job, and returns when its task has begun.
-  static Injection send(Fault fault, Site site) throws IOException {
+  static Injection send(Fault fault, FaultTarget site) throws IOException {
     var cluster = site.cluster();
     var name = "%sfault-%d".formatted(cluster.prefix(), COUNT.incrementAndGet());
     cluster.create(spec(name, fault, site));
@@ -81,7 +81,7 @@ public final class FaultJob {
     return job::end;
   }
 
-  private static JsonObject spec(String name, Fault fault, Site site) {
+  private static JsonObject spec(String name, Fault fault, FaultTarget site) {
     var service = ProcessService.of(name, 1, command(name, fault, site));
     service.spec().remove("Mode");
     return service
@@ -97,7 +97,7 @@ public final class FaultJob {
   }
 
   /// The `skein chaos inject` command for the same injection as from here.
-  private static List<String> command(String name, Fault fault, Site site) {
+  private static List<String> command(String name, Fault fault, FaultTarget site) {
     var words =
         new ArrayList<>(
             List.of(
@@ -152,7 +152,7 @@ public final class FaultJob {
 
   private List<JsonElement> tasks() throws IOException {
 
-    var query = Query.of("/tasks").filter("service", name);
+    var query = RequestTarget.of("/tasks").filter("service", name);
     return ApiException.unlessMissing(() -> cluster.list(query).asList()).orElse(List.of());
   }
 
@@ -185,7 +185,7 @@ public final class FaultJob {
         var code = Json.number(task, "Status.ContainerStatus.ExitCode", 0);
         var words = lastWords().orElse(Json.text(task, "Status.Err"));
         if (code == NOT_NOW_CODE) {
-          throw new NotNowException(words);
+          throw new NoTargetException(words);
         }
         throw new IOException("%s: %s".formatted(node.name(), words));
       }
@@ -197,7 +197,7 @@ public final class FaultJob {
     try {
       cluster.ask(
           client -> {
-            var query = Query.of("/services", name).path("/logs").with("stderr", "true");
+            var query = RequestTarget.of("/services", name).path("/logs").with("stderr", "true");
             try (var body = client.stream(query.with("tail", "3").toString()).body()) {
               var frames = new LogFrames(body);
               for (var frame = frames.next();

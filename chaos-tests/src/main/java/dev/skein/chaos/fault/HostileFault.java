@@ -21,13 +21,13 @@ final class HostileFault {
         "A program with the node's own certificate sends descriptions, task statuses and figures of"
             + " absurd size and value, opens thousands of streams, and begins handshakes that it"
             + " never finishes. The node itself may suffer; nobody else must.",
-        List.of(Need.LAB),
+        List.of(FaultRequirement.LAB),
         true,
         List.of(new Option("knocks", "1000", "[1-9][0-9]{0,4}", "connections in a second")),
         HostileFault::turnBad);
   }
 
-  private static Injection turnBad(Site site) throws IOException {
+  private static Injection turnBad(FaultTarget site) throws IOException {
     // Nothing to undo if this process dies: the program ends with its input.
     var deadman = site.arm(List.of());
     var command = new ArrayList<>(site.node().inside());

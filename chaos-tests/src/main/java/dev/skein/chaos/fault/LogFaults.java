@@ -48,7 +48,7 @@ final class LogFaults {
                 + " kept only a part of the last write. The manager drops what is not whole and"
                 + " gets it again from the others.",
             site -> damage(site, "log_", LogFaults::tear),
-            Need.LAB),
+            FaultRequirement.LAB),
         Fault.of(
             "log.flip",
             "A bit of a manager's log is flipped",
@@ -56,30 +56,31 @@ final class LogFaults {
                 + " entry tells: the manager refuses to start, or drops the log's end and gets it"
                 + " again.",
             site -> damage(site, "log_", LogFaults::flip),
-            Need.LAB),
+            FaultRequirement.LAB),
         Fault.of(
             "snapshot.flip",
             "A bit of a manager's snapshot is flipped",
             "The daemon is killed, and one bit in its newest snapshot is flipped. Its seal"
                 + " tells: the manager refuses to start.",
             site -> damage(site, "snapshot.", LogFaults::flip),
-            Need.LAB));
+            FaultRequirement.LAB));
   }
 
   /// Damages a file.
   private interface Damage {
-    void to(RandomAccessFile file, long used, Site site) throws IOException;
+    void to(RandomAccessFile file, long used, FaultTarget site) throws IOException;
   }
 
-  private static Injection damage(Site site, String prefix, Damage damage) throws IOException {
+  private static Injection damage(FaultTarget site, String prefix, Damage damage)
+      throws IOException {
     var node = site.node();
     if (newest(node, prefix).isEmpty()) {
-      throw new NotNowException(node.name() + " has no file " + prefix + "* yet");
+      throw new NoTargetException(node.name() + " has no file " + prefix + "* yet");
     }
     var kept = node.beside("kept");
     var path = node.beside("kept.path");
     if (Files.exists(kept)) {
-      throw new NotNowException(
+      throw new NoTargetException(
           "what %s had before it was damaged is in %s still, for the place that %s names"
               .formatted(node.name(), kept, path));
     }
@@ -111,7 +112,7 @@ final class LogFaults {
     };
   }
 
-  private static boolean comesUp(Site site) throws IOException {
+  private static boolean comesUp(FaultTarget site) throws IOException {
     var node = site.node();
     var within = Duration.ofSeconds(START_SECONDS);
     site.lab()
@@ -129,13 +130,13 @@ final class LogFaults {
     }
   }
 
-  private static void tear(RandomAccessFile file, long used, Site site) throws IOException {
+  private static void tear(RandomAccessFile file, long used, FaultTarget site) throws IOException {
     var count = Math.min(used, 1 + site.random().nextInt(16));
     file.seek(used - count);
     file.write(new byte[(int) count]);
   }
 
-  private static void flip(RandomAccessFile file, long used, Site site) throws IOException {
+  private static void flip(RandomAccessFile file, long used, FaultTarget site) throws IOException {
     if (used == 0) {
       return;
     }

@@ -2,7 +2,7 @@ package dev.skein.chaos.fault;
 
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Member;
-import dev.skein.chaos.workload.Manager.Question;
+import dev.skein.chaos.workload.ManagerEndpoint.Question;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
@@ -41,7 +41,7 @@ final class MemberFaults {
             MemberFaults::lead));
   }
 
-  private static Injection demote(Site site) throws IOException {
+  private static Injection demote(FaultTarget site) throws IOException {
     var node = site.member();
     var deadman = site.arm(List.of(site.cluster().command(node, "node", "promote", node.name())));
     setRole(site.cluster(), node, "worker");
@@ -51,7 +51,7 @@ final class MemberFaults {
     };
   }
 
-  private static Injection drain(Site site) throws IOException {
+  private static Injection drain(FaultTarget site) throws IOException {
     var node = site.member();
     var undo =
         site.cluster().command(node, "node", "update", "--availability", "active", node.name());
@@ -88,7 +88,7 @@ final class MemberFaults {
             cluster.object("/nodes/" + node.name()).has("ManagerStatus") == role.equals("manager"));
   }
 
-  private static Injection lead(Site site) throws IOException {
+  private static Injection lead(FaultTarget site) throws IOException {
     var path = "/skein/v1/nodes/" + site.member().name() + "/lead";
     // Refused during an election, or while the node is far behind.
     insist(site.cluster(), site.member().name() + " leads", client -> client.post(path, null));

@@ -23,13 +23,13 @@ final class MeshFault {
             + " Connections between this node's kernel and others stall or break meanwhile. The"
             + " fault publishes a service of its own, which must answer before and after the"
             + " repair.",
-        List.of(Need.LAB, Need.FILTER),
+        List.of(FaultRequirement.LAB, FaultRequirement.FILTER),
         false,
         List.of(new Fault.Option("port", "8098", "[1-9][0-9]{0,4}", "a free port to publish")),
         MeshFault::flush);
   }
 
-  private static Injection flush(Site site) throws IOException {
+  private static Injection flush(FaultTarget site) throws IOException {
     var cluster = site.cluster();
     var name = cluster.prefix() + "mesh-flush";
     var deadman = site.arm(List.of(cluster.command(site.member(), "service", "rm", name)));
@@ -52,7 +52,7 @@ final class MeshFault {
     };
   }
 
-  private static boolean seesClient(Site site) {
+  private static boolean seesClient(FaultTarget site) {
     try {
       return call(site);
     } catch (IOException e) {
@@ -61,7 +61,7 @@ final class MeshFault {
   }
 
   /// Calls the service through the node; returns whether the task saw the caller's address.
-  private static boolean call(Site site) throws IOException {
+  private static boolean call(FaultTarget site) throws IOException {
     var outside = site.cluster().outside();
     try (var socket =
         outside.call(() -> new Socket(site.member().address(), site.number("port")))) {

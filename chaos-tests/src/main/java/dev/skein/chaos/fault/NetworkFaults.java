@@ -54,7 +54,7 @@ final class NetworkFaults {
             "The node loses packets",
             "Some of the packets to and from the node are dropped at random. Everything becomes"
                 + " slow; nothing may become wrong.",
-            List.of(Need.FILTER),
+            List.of(FaultRequirement.FILTER),
             true,
             List.of(
                 PEERS, new Option("percent", "20", PERCENT, "how many of 100 packets are lost")),
@@ -73,7 +73,7 @@ final class NetworkFaults {
             "Each TCP packet to the node is answered by a reset, as by a firewall that has lost its"
                 + " table. Connections must be made again; calls that were under way are not given"
                 + " twice.",
-            List.of(Need.FILTER),
+            List.of(FaultRequirement.FILTER),
             true,
             List.of(PEERS),
             site ->
@@ -85,7 +85,7 @@ final class NetworkFaults {
             "rate",
             "The node's network is slow",
             "What the node sends is limited to a rate; a queue before it adds delay.",
-            List.of(Need.SHAPER),
+            List.of(FaultRequirement.SHAPER),
             true,
             List.of(new Option("kbit", "1000", "[1-9][0-9]{1,6}", "thousands of bits in a second")),
             NetworkFaults::rate),
@@ -95,7 +95,7 @@ final class NetworkFaults {
             "Each packet to and from the node is held back for a while, so that an answer takes"
                 + " twice as long; with a jitter, packets overtake each other. Everything becomes"
                 + " slower and nothing else: nobody who is only far away may be taken for dead.",
-            List.of(Need.DELAY),
+            List.of(FaultRequirement.DELAY),
             true,
             List.of(
                 new Option("ms", "100", "[1-9][0-9]{0,3}", "milliseconds, each way"),
@@ -115,13 +115,13 @@ final class NetworkFaults {
         name,
         summary,
         explanation,
-        List.of(Need.FILTER),
+        List.of(FaultRequirement.FILTER),
         true,
         List.of(PEERS),
         site -> filter(site, "ip %s { " + addresses(site) + " } drop", direction));
   }
 
-  private static String addresses(Site site) throws IOException {
+  private static String addresses(FaultTarget site) throws IOException {
     var peers = site.text("peers");
     var named = List.of(peers.split(",", -1));
     var addresses =
@@ -134,17 +134,18 @@ final class NetworkFaults {
             .map(Member::address)
             .collect(Collectors.joining(", "));
     if (addresses.isEmpty()) {
-      throw new NotNowException(
+      throw new NoTargetException(
           "%s has no other node that is one of \"%s\"".formatted(site.machine().name(), peers));
     }
     return addresses;
   }
 
   /// Adds a rule in a table of its own. Its `%s` becomes `saddr` or `daddr`, by direction.
-  private static Injection filter(Site site, String rule, Direction direction) throws IOException {
+  private static Injection filter(FaultTarget site, String rule, Direction direction)
+      throws IOException {
     var unfiltered = site.machine().unfiltered(site.others());
     if (unfiltered.isPresent()) {
-      throw new NotNowException(unfiltered.get());
+      throw new NoTargetException(unfiltered.get());
     }
     var table = "skein_fault_%08x".formatted(site.random().nextInt());
     var rules = new StringBuilder("table inet " + table + " {\n");
@@ -175,7 +176,7 @@ final class NetworkFaults {
         .append("\n  }\n");
   }
 
-  private static Injection rate(Site site) throws IOException {
+  private static Injection rate(FaultTarget site) throws IOException {
     var deadman =
         site.arm(List.of(site.machine().inside("tc", "qdisc", "del", "dev", "eth0", "root")));
     var shape =
@@ -187,13 +188,13 @@ final class NetworkFaults {
 
   /// Takes the node's link off the bridge and attaches a new one in its place. A line between the
   /// two delays each frame.
-  private static Injection delay(Site site) throws IOException {
+  private static Injection delay(FaultTarget site) throws IOException {
     var network = site.lab().network().orElseThrow();
     var hub = network.getFileName().toString();
     var link = site.node().name();
     var tap = "delay-" + link;
     if (Programs.succeeds("ip", "-n", hub, "link", "show", tap)) {
-      throw new NotNowException("packets of " + link + " are delayed already");
+      throw new NoTargetException("packets of " + link + " are delayed already");
     }
     var deadman =
         site.arm(

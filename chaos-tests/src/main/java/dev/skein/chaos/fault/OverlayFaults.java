@@ -3,7 +3,7 @@ package dev.skein.chaos.fault;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
-import dev.skein.cli.client.TrialNetwork;
+import dev.skein.cli.client.ProbeNetwork;
 import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
@@ -23,13 +23,13 @@ final class OverlayFaults {
   /// For documentation only (RFC 5737), so no node has it.
   private static final String NOWHERE = "203.0.113.1";
 
-  private final Site site;
-  private final TrialNetwork trial;
+  private final FaultTarget site;
+  private final ProbeNetwork trial;
   private final Path directory;
   private final Namespace bridges;
   private final List<Path> before;
   private final int allBefore;
-  private final Deadman deadman;
+  private final DeadMansSwitch deadman;
 
   static List<Fault> all() {
     return List.of(
@@ -55,16 +55,22 @@ final class OverlayFaults {
 
   private static Fault fault(String name, String summary, String explanation, Fault.Action action) {
     return new Fault(
-        name, summary, explanation, List.of(Need.LAB, Need.FILTER), false, List.of(), action);
+        name,
+        summary,
+        explanation,
+        List.of(FaultRequirement.LAB, FaultRequirement.FILTER),
+        false,
+        List.of(),
+        action);
   }
 
-  private OverlayFaults(Site site) throws IOException {
+  private OverlayFaults(FaultTarget site) throws IOException {
     var lab = site.lab();
     if (lab.nodes().size() < 2) {
-      throw new NotNowException("overlay traffic needs two nodes");
+      throw new NoTargetException("overlay traffic needs two nodes");
     }
     this.site = site;
-    trial = new TrialNetwork("chaos-overlay-%08x".formatted(site.random().nextInt()));
+    trial = new ProbeNetwork("chaos-overlay-%08x".formatted(site.random().nextInt()));
     try (var client = site.node().client(Cluster.ANSWER_SECONDS)) {
       directory = Underlay.NODES.resolve(Json.text(client.object("/info"), "Swarm.NodeID"));
     }
@@ -143,7 +149,7 @@ final class OverlayFaults {
 
   private Optional<String> silence() throws IOException {
     try (var client = site.node().client(Cluster.ANSWER_SECONDS)) {
-      var findings = TrialNetwork.findings(client);
+      var findings = ProbeNetwork.findings(client);
       var own = trial.own(findings);
       return !own.isEmpty() && own.stream().allMatch(each -> each.getPassed())
           ? Optional.empty()

@@ -19,7 +19,7 @@ final class ProcessFaults {
                 + " and the next daemon takes them over. If it led, another manager must lead"
                 + " within a second or two; no acknowledged write is lost.",
             ProcessFaults::kill,
-            Need.PROCESS),
+            FaultRequirement.PROCESS),
         Fault.of(
             "crash",
             "The daemon and all its tasks are killed",
@@ -27,7 +27,7 @@ final class ProcessFaults {
                 + " was written. Its replicas must run elsewhere a few seconds later, and nothing"
                 + " may run twice when it returns.",
             ProcessFaults::crash,
-            Need.PROCESS),
+            FaultRequirement.PROCESS),
         Fault.of(
             "pause",
             "The daemon and all its tasks are frozen",
@@ -35,14 +35,14 @@ final class ProcessFaults {
                 + " up must not answer from the past; a worker that was given up ends what runs"
                 + " elsewhere by now.",
             ProcessFaults::pause,
-            Need.PROCESS),
+            FaultRequirement.PROCESS),
         new Fault(
             "proxy.kill",
             "The node's HTTP proxy is killed",
             "SIGKILL to the process that serves routes and ports with app=http. Its connections"
                 + " break. New ones wait until the daemon has started another proxy, and none is"
                 + " refused.",
-            List.of(Need.PROCESS),
+            List.of(FaultRequirement.PROCESS),
             false,
             List.of(),
             ProcessFaults::killProxy),
@@ -50,7 +50,7 @@ final class ProcessFaults {
             "task.kill",
             "A task of the node is killed",
             "SIGKILL to the processes of one task. It must be replaced by its restart policy.",
-            List.of(Need.PROCESS),
+            List.of(FaultRequirement.PROCESS),
             false,
             List.of(),
             site -> onTasks(site, "KILL")),
@@ -60,42 +60,42 @@ final class ProcessFaults {
             "SIGSTOP to the processes of the tasks, while the daemon goes on. Only a health check"
                 + " notices that.",
             site -> onTasks(site, "STOP"),
-            Need.PROCESS));
+            FaultRequirement.PROCESS));
   }
 
-  private static Injection kill(Site site) throws IOException {
+  private static Injection kill(FaultTarget site) throws IOException {
     site.arm(List.of(site.startCommand()));
     site.machine().kill();
     return site::restart;
   }
 
-  private static Injection crash(Site site) throws IOException {
+  private static Injection crash(FaultTarget site) throws IOException {
     site.arm(List.of(site.startCommand()));
     site.machine().crash();
     return site::restart;
   }
 
-  private static Injection pause(Site site) throws IOException {
+  private static Injection pause(FaultTarget site) throws IOException {
     var processes = site.machine().processes();
     var deadman = site.arm(List.of(signal("CONT", processes)));
     site.machine().pause();
     return deadman::fire;
   }
 
-  private static Injection killProxy(Site site) throws IOException {
+  private static Injection killProxy(FaultTarget site) throws IOException {
     var processes = site.machine().proxyProcesses();
     if (processes.isEmpty()) {
-      throw new NotNowException("no HTTP proxy runs on " + site.machine().name());
+      throw new NoTargetException("no HTTP proxy runs on " + site.machine().name());
     }
     var deadman = site.arm(List.of());
     DevNode.signal("KILL", processes);
     return deadman::fire;
   }
 
-  private static Injection onTasks(Site site, String signal) throws IOException {
+  private static Injection onTasks(FaultTarget site, String signal) throws IOException {
     var processes = site.machine().taskProcesses();
     if (processes.isEmpty()) {
-      throw new NotNowException("no task runs on " + site.machine().name());
+      throw new NoTargetException("no task runs on " + site.machine().name());
     }
     var chosen =
         signal.equals("KILL")

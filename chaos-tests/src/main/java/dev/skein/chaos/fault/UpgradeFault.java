@@ -20,13 +20,13 @@ final class UpgradeFault {
         "The daemon is replaced by one of another build, and back",
         "The daemon is killed and one of another checkout is started on the same state; at the end"
             + " the first one again. Tasks go on all the time, and the state is kept.",
-        List.of(Need.LAB),
+        List.of(FaultRequirement.LAB),
         true,
         List.of(new Option("to", "", "/.+", "the other build's skein script")),
         UpgradeFault::replace);
   }
 
-  private static Injection replace(Site site) throws IOException {
+  private static Injection replace(FaultTarget site) throws IOException {
     var process = site.node().beside("daemon.pid").toString();
     var kill = List.of("sh", "-c", KILL, process, site.node().data().toString());
     site.arm(List.of(kill, site.startCommand()));

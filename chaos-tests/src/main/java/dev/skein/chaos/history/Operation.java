@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 public record Operation(
     int client,
     String key,
-    Kind kind,
-    @Nullable Content content,
+    OperationKind kind,
+    @Nullable ObjectContent content,
     long expected,
     Outcome outcome,
     String reason,
@@ -41,8 +41,8 @@ public record Operation(
       throw new IllegalArgumentException(
           "it returned at " + returnedNanos + ", before it was invoked at " + invokedNanos);
     }
-    var writes = kind != Kind.READ && kind != Kind.REMOVE;
-    if ((writes && content == null) || (kind == Kind.REMOVE && content != null)) {
+    var writes = kind != OperationKind.READ && kind != OperationKind.REMOVE;
+    if ((writes && content == null) || (kind == OperationKind.REMOVE && content != null)) {
       throw new IllegalArgumentException(kind + " with the content " + content);
     }
   }
@@ -83,7 +83,7 @@ public record Operation(
       line.append(" to ").append(content.stamp()).append(" ×").append(content.replicas());
     }
     line.append(" → ");
-    if (kind == Kind.READ && outcome == Outcome.DONE) {
+    if (kind == OperationKind.READ && outcome == Outcome.DONE) {
       line.append(content == null ? "no object" : content.stamp() + " ×" + content.replicas());
     } else {
       line.append(outcome.name().toLowerCase(Locale.ROOT).replace('_', ' '));

@@ -3,7 +3,7 @@ package dev.skein.chaos.host;
 import com.google.gson.JsonElement;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Member;
-import dev.skein.chaos.workload.Manager;
+import dev.skein.chaos.workload.ManagerEndpoint;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 ///
 /// The list of nodes is fixed at the start. Thread-safe.
 public record HostCluster(
-    List<Manager> entries,
+    List<ManagerEndpoint> entries,
     List<? extends Member> nodes,
     String prefix,
     Path directory,
@@ -36,7 +36,7 @@ public record HostCluster(
   /// @param directory on this machine, for the data of experiments
   /// @param launcher the `skein` script
   public static HostCluster of(
-      List<Manager> hosts, String label, String run, Path directory, String launcher)
+      List<ManagerEndpoint> hosts, String label, String run, Path directory, String launcher)
       throws IOException {
     var ids = new ArrayList<String>();
     for (var host : hosts) {
@@ -62,7 +62,7 @@ public record HostCluster(
               forbidden(node, label, Set.copyOf(ids))));
     }
     nodes.sort(Comparator.comparing(HostNode::isManager).reversed().thenComparing(HostNode::name));
-    var entries = new ArrayList<Manager>();
+    var entries = new ArrayList<ManagerEndpoint>();
     for (var i = 0; i < hosts.size(); i++) {
       var id = ids.get(i);
       var there = nodes.stream().filter(node -> node.id().equals(id)).findFirst();
@@ -71,7 +71,8 @@ public record HostCluster(
             "%s is no manager of the cluster of %s: name its managers"
                 .formatted(hosts.get(i).endpoint(), hosts.getFirst().endpoint()));
       }
-      var named = new Manager(there.get().name(), hosts.get(i).endpoint(), hosts.get(i).tls());
+      var named =
+          new ManagerEndpoint(there.get().name(), hosts.get(i).endpoint(), hosts.get(i).tls());
       if (entries.stream().noneMatch(entry -> entry.name().equals(named.name()))) {
         entries.add(named);
       }
@@ -115,7 +116,7 @@ public record HostCluster(
 
   @Override
   public Optional<? extends Member> findLeader() {
-    return Manager.findLeader(entries, LOOK_SECONDS)
+    return ManagerEndpoint.findLeader(entries, LOOK_SECONDS)
         .map(leader -> Json.text(leader, "ID"))
         .flatMap(id -> nodes.stream().filter(node -> node.id().equals(id)).findFirst());
   }

@@ -3,9 +3,9 @@ package dev.skein.chaos.lab;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.chaos.workload.Manager;
-import dev.skein.chaos.workload.Manager.Question;
-import dev.skein.cli.client.Query;
+import dev.skein.chaos.workload.ManagerEndpoint;
+import dev.skein.chaos.workload.ManagerEndpoint.Question;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Polling;
@@ -54,7 +54,7 @@ public interface Cluster {
   }
 
   /// The managers to ask through the API.
-  List<Manager> entries();
+  List<ManagerEndpoint> entries();
 
   /// The current leader, if it can be found in a few seconds.
   Optional<? extends Member> findLeader();
@@ -87,7 +87,7 @@ public interface Cluster {
   ///
   /// @throws IOException the last manager's error, if none answers
   default <T> T ask(Question<T> question) throws IOException {
-    return Manager.askInTurn(entries(), ANSWER_SECONDS, question);
+    return ManagerEndpoint.askInTurn(entries(), ANSWER_SECONDS, question);
   }
 
   /// A list from the API, by any manager that answers.
@@ -112,7 +112,7 @@ public interface Cluster {
 
   /// The services that experiments created whose names start with a prefix, as the API shows them.
   default List<JsonElement> experimentServices(String prefix) throws IOException {
-    return list(Query.of("/services").filter("label", LABEL)).asList().stream()
+    return list(RequestTarget.of("/services").filter("label", LABEL)).asList().stream()
         .filter(service -> Json.text(service, "Spec.Name").startsWith(prefix))
         .toList();
   }

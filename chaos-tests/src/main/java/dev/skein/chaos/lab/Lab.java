@@ -1,7 +1,7 @@
 package dev.skein.chaos.lab;
 
-import dev.skein.chaos.workload.Manager;
-import dev.skein.chaos.workload.Manager.Question;
+import dev.skein.chaos.workload.ManagerEndpoint;
+import dev.skein.chaos.workload.ManagerEndpoint.Question;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.format.Json;
@@ -80,7 +80,7 @@ public class Lab implements Cluster {
       order.addFirst(first);
     }
     var leader =
-        Manager.findLeader(order.stream().map(LabNode::entry).toList(), LEADER_SECONDS)
+        ManagerEndpoint.findLeader(order.stream().map(LabNode::entry).toList(), LEADER_SECONDS)
             .map(found -> node(Json.text(found, "Description.Hostname")));
     leader.ifPresent(found -> lastLeader = found);
     return leader;
@@ -99,13 +99,13 @@ public class Lab implements Cluster {
 
   @Override
   public <T> T ask(Question<T> question) throws IOException {
-    var running = new ArrayList<Manager>();
+    var running = new ArrayList<ManagerEndpoint>();
     for (var manager : managers()) {
       if (manager.isRunning()) {
         running.add(manager.entry());
       }
     }
-    return Manager.askInTurn(running, ANSWER_SECONDS, question);
+    return ManagerEndpoint.askInTurn(running, ANSWER_SECONDS, question);
   }
 
   /// Starts a node with another build's script from now on.
@@ -135,7 +135,7 @@ public class Lab implements Cluster {
   }
 
   @Override
-  public List<Manager> entries() {
+  public List<ManagerEndpoint> entries() {
     return managers().stream().map(LabNode::entry).toList();
   }
 

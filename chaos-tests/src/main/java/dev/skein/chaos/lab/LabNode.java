@@ -1,6 +1,6 @@
 package dev.skein.chaos.lab;
 
-import dev.skein.chaos.workload.Manager;
+import dev.skein.chaos.workload.ManagerEndpoint;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevCluster;
@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /// A node of a lab: a machine with a daemon. All state is on its disk. Thread-safe.
-public final class LabNode implements Machine {
+public final class LabNode implements FaultableHost {
 
   private static final int STOP_SECONDS = 20;
   private static final int LOG_BYTES_MAX = 16 << 20;
@@ -78,8 +78,8 @@ public final class LabNode implements Machine {
     return entry().client(seconds);
   }
 
-  Manager entry() {
-    return new Manager(name(), new Endpoint.Unix(socket().toString()));
+  ManagerEndpoint entry() {
+    return new ManagerEndpoint(name(), new Endpoint.Unix(socket().toString()));
   }
 
   @Override

@@ -1,8 +1,8 @@
 package dev.skein.chaos.workload;
 
-import dev.skein.chaos.history.Content;
-import dev.skein.chaos.history.Kind;
+import dev.skein.chaos.history.ObjectContent;
 import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationKind;
 import dev.skein.chaos.history.Outcome;
 import dev.skein.chaos.workload.ObjectClient.Seen;
 import java.io.IOException;
@@ -30,7 +30,7 @@ final class ClosedLoop {
 
   private final int number;
   private final WorkloadSettings settings;
-  private final List<Manager> managers;
+  private final List<ManagerEndpoint> managers;
   private final ObjectClient[] clients;
   private final long[] avoidUntil;
   private final RandomGenerator random;
@@ -48,7 +48,7 @@ final class ClosedLoop {
   ClosedLoop(
       int number,
       WorkloadSettings settings,
-      List<Manager> managers,
+      List<ManagerEndpoint> managers,
       RandomGenerator random,
       LongSupplier stamps,
       LongSupplier nanoTime,
@@ -120,14 +120,14 @@ final class ClosedLoop {
     } else if (drawn < 30) {
       read(key);
     } else if (drawn < 70) {
-      swap(Kind.COMPARE_AND_SET, key, read(key));
+      swap(OperationKind.COMPARE_AND_SET, key, read(key));
     } else if (drawn < 78) {
       // Expects the content seen last, which may be old: mostly refused.
-      swap(Kind.COMPARE_AND_SET, key, known);
+      swap(OperationKind.COMPARE_AND_SET, key, known);
     } else if (drawn < 88) {
       write(key);
     } else if (drawn < 95) {
-      swap(Kind.SCALE, key, read(key));
+      swap(OperationKind.SCALE, key, read(key));
     } else if (drawn < 98) {
       remove(key);
     } else {
@@ -136,14 +136,14 @@ final class ClosedLoop {
   }
 
   private @Nullable Seen read(String key) {
-    var call = new Call(Kind.READ, key, 0);
+    var call = new Call(OperationKind.READ, key, 0);
     try {
       var found = clients[turn].read(key);
       seen.put(key, found);
       call.end(Outcome.DONE, found.content(), found.index(), "");
       return found;
     } catch (IOException e) {
-      if (Answers.isNoService(e)) {
+      if (ErrorClassifier.isNoService(e)) {
         seen.remove(key);
         call.end(Outcome.DONE, null, 0, "");
       } else {
@@ -156,19 +156,23 @@ final class ClosedLoop {
 
   private void create(String key) {
     var content = content(0);
-    change(new Call(Kind.CREATE, key, 0), content, () -> clients[turn].create(key, content));
+    change(
+        new Call(OperationKind.CREATE, key, 0), content, () -> clients[turn].create(key, content));
   }
 
   private void remove(String key) {
-    change(new Call(Kind.REMOVE, key, 0), null, () -> clients[turn].remove(key));
+    change(new Call(OperationKind.REMOVE, key, 0), null, () -> clients[turn].remove(key));
   }
 
-  private void swap(Kind kind, String key, @Nullable Seen from) {
+  private void swap(OperationKind kind, String key, @Nullable Seen from) {
     if (from == null || stopped) {
       return;
     }
     var content =
-        content(kind == Kind.SCALE ? random.nextInt(REPLICAS_MAX + 1) : from.content().replicas());
+        content(
+            kind == OperationKind.SCALE
+                ? random.nextInt(REPLICAS_MAX + 1)
+                : from.content().replicas());
     change(
         new Call(kind, key, from.content().stamp()),
         content,
@@ -179,14 +183,17 @@ final class ClosedLoop {
   /// request can have an effect.
   private void write(String key) {
     var content = content(0);
-    var call = new Call(Kind.WRITE, key, 0);
+    var call = new Call(OperationKind.WRITE, key, 0);
     for (var attempt = 1; ; attempt++) {
       Seen found;
       try {
         found = clients[turn].read(key);
       } catch (IOException e) {
         call.end(
-            Answers.isNoService(e) ? Outcome.REFUSED : Outcome.NOT_DONE, content, 0, reason(e));
+            ErrorClassifier.isNoService(e) ? Outcome.REFUSED : Outcome.NOT_DONE,
+            content,
+            0,
+            reason(e));
         forget(key, e);
         return;
       }
@@ -196,8 +203,8 @@ final class ClosedLoop {
         call.end(Outcome.DONE, content, index, "");
         return;
       } catch (IOException e) {
-        if (!Answers.isOutOfSequence(e) || attempt == ATTEMPTS_MAX) {
-          call.end(Answers.outcome(Kind.WRITE, e), content, 0, reason(e));
+        if (!ErrorClassifier.isOutOfSequence(e) || attempt == ATTEMPTS_MAX) {
+          call.end(ErrorClassifier.outcome(OperationKind.WRITE, e), content, 0, reason(e));
           forget(key, e);
           return;
         }
@@ -212,7 +219,7 @@ final class ClosedLoop {
     long send() throws IOException;
   }
 
-  private void change(Call call, @Nullable Content content, Change change) {
+  private void change(Call call, @Nullable ObjectContent content, Change change) {
     try {
       var index = change.send();
       if (content == null) {
@@ -222,29 +229,29 @@ final class ClosedLoop {
       }
       call.end(Outcome.DONE, content, index, "");
     } catch (IOException e) {
-      call.end(Answers.outcome(call.kind, e), content, 0, reason(e));
+      call.end(ErrorClassifier.outcome(call.kind, e), content, 0, reason(e));
       forget(call.key, e);
-      if (call.kind == Kind.CREATE && !Answers.isUnavailable(e)) {
+      if (call.kind == OperationKind.CREATE && !ErrorClassifier.isUnavailable(e)) {
         read(call.key);
       }
     }
   }
 
   private void forget(String key, IOException failure) {
-    if (Answers.isNoService(failure)) {
+    if (ErrorClassifier.isNoService(failure)) {
       seen.remove(key);
     }
     avoid(failure);
   }
 
   private void avoid(IOException failure) {
-    if (Answers.isUnavailable(failure)) {
+    if (ErrorClassifier.isUnavailable(failure)) {
       avoidUntil[turn] = nanoTime.getAsLong() + AVOID_NANOS;
     }
   }
 
-  private Content content(long replicas) {
-    return new Content(stamps.getAsLong(), replicas);
+  private ObjectContent content(long replicas) {
+    return new ObjectContent(stamps.getAsLong(), replicas);
   }
 
   private static String reason(IOException failure) {
@@ -253,18 +260,18 @@ final class ClosedLoop {
 
   /// An operation in progress.
   private final class Call {
-    private final Kind kind;
+    private final OperationKind kind;
     private final String key;
     private final long expected;
     private final long invoked = nanoTime.getAsLong();
 
-    Call(Kind kind, String key, long expected) {
+    Call(OperationKind kind, String key, long expected) {
       this.kind = kind;
       this.key = key;
       this.expected = expected;
     }
 
-    void end(Outcome outcome, @Nullable Content found, long index, String reason) {
+    void end(Outcome outcome, @Nullable ObjectContent found, long index, String reason) {
       ended.accept(
           new Operation(
               number,

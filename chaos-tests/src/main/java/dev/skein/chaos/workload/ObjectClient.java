@@ -2,9 +2,9 @@ package dev.skein.chaos.workload;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.chaos.history.Content;
+import dev.skein.chaos.history.ObjectContent;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import java.io.Closeable;
@@ -24,7 +24,7 @@ record ObjectClient(EngineClient client) implements Closeable {
   ///
   /// @param version must be given to replace this content
   /// @param index Raft index of the state that was read
-  record Seen(Content content, long version, long index) {}
+  record Seen(ObjectContent content, long version, long index) {}
 
   /// Reads the object.
   Seen read(String key) throws IOException {
@@ -37,34 +37,34 @@ record ObjectClient(EngineClient client) implements Closeable {
   }
 
   /// Creates the object. Returns the Raft index of the change, like the methods below.
-  long create(String key, Content content) throws IOException {
+  long create(String key, ObjectContent content) throws IOException {
     client.post("/services/create", spec(key, content));
     return client.index();
   }
 
-  long update(String key, long version, Content content) throws IOException {
+  long update(String key, long version, ObjectContent content) throws IOException {
     client.post(
-        Query.of("/services", key).path("/update").with("version", version).toString(),
+        RequestTarget.of("/services", key).path("/update").with("version", version).toString(),
         spec(key, content));
     return client.index();
   }
 
   long remove(String key) throws IOException {
-    client.delete(Query.of("/services", key).toString());
+    client.delete(RequestTarget.of("/services", key).toString());
     return client.index();
   }
 
   /// The stamp and replicas of a service in the API; null if it is not a workload's.
-  static @Nullable Content content(JsonElement service) {
+  static @Nullable ObjectContent content(JsonElement service) {
     var labels = Json.object(service, "Spec.Labels");
     var stamp = Json.text(labels, STAMP);
     return stamp.isEmpty()
         ? null
-        : new Content(
+        : new ObjectContent(
             Long.parseLong(stamp), Json.number(service, "Spec.Mode.Replicated.Replicas", 0));
   }
 
-  private static JsonObject spec(String key, Content content) {
+  private static JsonObject spec(String key, ObjectContent content) {
     return ProcessService.sleeping(key, content.replicas())
         .label(LABEL, "object")
         .label(STAMP, Long.toString(content.stamp()))

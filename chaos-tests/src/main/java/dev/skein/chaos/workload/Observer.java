@@ -4,8 +4,8 @@ import com.google.gson.JsonElement;
 import dev.skein.chaos.check.ClusterSnapshot;
 import dev.skein.chaos.check.ClusterSnapshot.ServiceView;
 import dev.skein.chaos.check.ClusterSnapshot.TaskView;
-import dev.skein.chaos.check.KeptWrites.Final;
-import dev.skein.chaos.check.KeptWrites.Held;
+import dev.skein.chaos.check.DurableWrites.Final;
+import dev.skein.chaos.check.DurableWrites.Held;
 import dev.skein.chaos.history.StateCopy;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
 ///
 /// @param answerSeconds time limit for an answer
 /// @param nanoTime monotonic clock in nanoseconds
-public record Observer(Manager manager, int answerSeconds, LongSupplier nanoTime) {
+public record Observer(ManagerEndpoint manager, int answerSeconds, LongSupplier nanoTime) {
 
   /// The workload's objects in the cluster, read through this manager.
   ///

@@ -4,7 +4,7 @@ import com.google.gson.JsonElement;
 import dev.skein.chaos.history.WatchEvent;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -22,7 +22,7 @@ final class Watcher {
   private static final long PAUSE_NANOS = Duration.ofMillis(100).toNanos();
   private static final int BAD_REQUEST = 400;
 
-  private final Manager manager;
+  private final ManagerEndpoint manager;
   private final String prefix;
   private final int answerSeconds;
   private final Consumer<WatchEvent> told;
@@ -37,7 +37,7 @@ final class Watcher {
   ///
   /// @param prefix of the watched services' names
   /// @param told receives the notices, on the watcher's thread
-  Watcher(Manager manager, String prefix, int answerSeconds, Consumer<WatchEvent> told) {
+  Watcher(ManagerEndpoint manager, String prefix, int answerSeconds, Consumer<WatchEvent> told) {
     this.manager = manager;
     this.prefix = prefix;
     this.answerSeconds = answerSeconds;
@@ -90,7 +90,7 @@ final class Watcher {
 
   /// Starts from the current state.
   private void begin(EngineClient opened) throws IOException {
-    opened.list(Query.of("/services").filter("name", "none"));
+    opened.list(RequestTarget.of("/services").filter("name", "none"));
     var index = opened.index();
     toldAtPosition.clear();
     position = index;
@@ -100,7 +100,7 @@ final class Watcher {
   private void follow(EngineClient opened) throws IOException, Json.SyntaxException {
     // Some events of the last index may be missing: request them again and skip the known ones.
     var after = toldAtPosition.isEmpty() ? position : position - 1;
-    var query = Query.of("/events").with("afterIndex", after).filter("type", "service");
+    var query = RequestTarget.of("/events").with("afterIndex", after).filter("type", "service");
     try (var reader = new InputStreamReader(opened.stream(query).body(), StandardCharsets.UTF_8)) {
       var events = new Json.Sequence(reader);
       for (var event = events.next(); event != null; event = events.next()) {

@@ -29,7 +29,7 @@ public final class Workload implements AutoCloseable {
   private static final long SAMPLE_NANOS = Duration.ofMillis(500).toNanos();
 
   private final WorkloadSettings settings;
-  private final List<Manager> managers;
+  private final List<ManagerEndpoint> managers;
   private final History history;
   private final LongSupplier nanoTime;
   private final List<ClosedLoop> loops = new ArrayList<>();
@@ -45,7 +45,10 @@ public final class Workload implements AutoCloseable {
   private volatile boolean closed;
 
   private Workload(
-      WorkloadSettings settings, List<Manager> managers, History history, LongSupplier nanoTime) {
+      WorkloadSettings settings,
+      List<ManagerEndpoint> managers,
+      History history,
+      LongSupplier nanoTime) {
     this.settings = settings;
     this.managers = List.copyOf(managers);
     this.history = history;
@@ -59,7 +62,10 @@ public final class Workload implements AutoCloseable {
   /// @param managers at least one; they need not be up
   /// @param nanoTime monotonic clock in nanoseconds
   public static Workload start(
-      WorkloadSettings settings, List<Manager> managers, History history, LongSupplier nanoTime) {
+      WorkloadSettings settings,
+      List<ManagerEndpoint> managers,
+      History history,
+      LongSupplier nanoTime) {
     if (managers.isEmpty()) {
       throw new IllegalArgumentException("a workload needs a manager to ask");
     }
@@ -115,7 +121,7 @@ public final class Workload implements AutoCloseable {
     }
   }
 
-  private void sample(Manager manager) {
+  private void sample(ManagerEndpoint manager) {
     try {
       history.add(new Observer(manager, settings.answerSeconds(), nanoTime).copy());
     } catch (IOException e) {

@@ -9,9 +9,9 @@ import static dev.skein.chaos.check.Operations.unknownWrite;
 import static dev.skein.chaos.check.Operations.write;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.history.Content;
-import dev.skein.chaos.history.Kind;
+import dev.skein.chaos.history.ObjectContent;
 import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationKind;
 import dev.skein.chaos.history.Outcome;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(value = 120, unit = TimeUnit.SECONDS)
 class LinearizabilityTest {
-  private static final List<Kind> KINDS = List.of(Kind.values());
+  private static final List<OperationKind> KINDS = List.of(OperationKind.values());
 
   private static void assertHeld(Operation... operations) {
     assertThat(Linearizability.check(List.of(operations))).isInstanceOf(Verdict.Held.class);
@@ -84,7 +84,7 @@ class LinearizabilityTest {
 
   @Test
   void whatWasSurelyNotDoneHasNoEffect() {
-    var notDone = Operations.of(Kind.WRITE, 2, 0, Outcome.NOT_DONE, 0, 2, 3);
+    var notDone = Operations.of(OperationKind.WRITE, 2, 0, Outcome.NOT_DONE, 0, 2, 3);
     assertHeld(created(1, 0, 0, 1), notDone, read(1, 0, 4, 5));
     assertViolated(created(1, 0, 0, 1), notDone, read(2, 0, 4, 5));
   }
@@ -145,10 +145,11 @@ class LinearizabilityTest {
     var count = random.nextInt(2, 7);
     for (var i = 0; i < count; i++) {
       var kind = KINDS.get(random.nextInt(KINDS.size()));
-      var stamp = kind == Kind.REMOVE ? 0 : kind.mutates() ? i + 2 : random.nextInt(count + 2);
+      var stamp =
+          kind == OperationKind.REMOVE ? 0 : kind.mutates() ? i + 2 : random.nextInt(count + 2);
       var outcome =
           switch (random.nextInt(8)) {
-            case 0 -> kind == Kind.READ ? Outcome.DONE : Outcome.REFUSED;
+            case 0 -> kind == OperationKind.READ ? Outcome.DONE : Outcome.REFUSED;
             case 1, 2 -> Outcome.UNKNOWN;
             default -> Outcome.DONE;
           };
@@ -158,7 +159,7 @@ class LinearizabilityTest {
               i,
               Operations.KEY,
               kind,
-              stamp == 0 ? null : new Content(stamp, 0),
+              stamp == 0 ? null : new ObjectContent(stamp, 0),
               kind.compares() ? random.nextInt(1, count + 2) : 0,
               outcome,
               "",

@@ -1,8 +1,8 @@
 package dev.skein.chaos.check;
 
-import dev.skein.chaos.history.Content;
-import dev.skein.chaos.history.Kind;
+import dev.skein.chaos.history.ObjectContent;
 import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationKind;
 import dev.skein.chaos.history.Outcome;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -21,7 +21,7 @@ final class RandomHistory {
   private final int unknownPercent;
   private final List<@Nullable Pending> clients = new ArrayList<>();
   private final List<Pending> abandoned = new ArrayList<>();
-  private final Map<String, Content> state = new HashMap<>();
+  private final Map<String, ObjectContent> state = new HashMap<>();
   private final Map<String, Long> seen = new HashMap<>();
   private final List<Operation> history = new ArrayList<>();
   private long now;
@@ -38,7 +38,7 @@ final class RandomHistory {
   }
 
   /// A history, and the registers' contents at its end.
-  record Generated(List<Operation> history, Map<String, Content> state) {}
+  record Generated(List<Operation> history, Map<String, ObjectContent> state) {}
 
   static Generated of(long seed, int operations, int clients, int keys, int unknownPercent) {
     var made = new RandomHistory(seed, clients, keys, unknownPercent);
@@ -50,17 +50,22 @@ final class RandomHistory {
   }
 
   private static final class Pending {
-    final Kind kind;
+    final OperationKind kind;
     final String key;
-    final @Nullable Content content;
+    final @Nullable ObjectContent content;
     final long expected;
     final long invoked;
     boolean applied;
     boolean refused;
     long index;
-    @Nullable Content read;
+    @Nullable ObjectContent read;
 
-    Pending(Kind kind, String key, @Nullable Content content, long expected, long invoked) {
+    Pending(
+        OperationKind kind,
+        String key,
+        @Nullable ObjectContent content,
+        long expected,
+        long invoked) {
       this.kind = kind;
       this.key = key;
       this.content = content;
@@ -104,18 +109,18 @@ final class RandomHistory {
     var key = "k" + random.nextInt(keys);
     var kind =
         switch (random.nextInt(10)) {
-          case 0 -> Kind.REMOVE;
-          case 1, 2 -> Kind.CREATE;
-          case 3 -> Kind.WRITE;
-          case 4, 5 -> Kind.COMPARE_AND_SET;
-          case 6 -> Kind.SCALE;
-          default -> Kind.READ;
+          case 0 -> OperationKind.REMOVE;
+          case 1, 2 -> OperationKind.CREATE;
+          case 3 -> OperationKind.WRITE;
+          case 4, 5 -> OperationKind.COMPARE_AND_SET;
+          case 6 -> OperationKind.SCALE;
+          default -> OperationKind.READ;
         };
-    var writes = kind.mutates() && kind != Kind.REMOVE;
+    var writes = kind.mutates() && kind != OperationKind.REMOVE;
     return new Pending(
         kind,
         key,
-        writes ? new Content(++stamps, random.nextInt(3)) : null,
+        writes ? new ObjectContent(++stamps, random.nextInt(3)) : null,
         kind.compares() ? seen.getOrDefault(key, 999_999_999L) : 0,
         now);
   }
@@ -145,7 +150,7 @@ final class RandomHistory {
 
   private void end(int client, Pending pending, Outcome outcome) {
     clients.set(client, null);
-    var read = pending.kind == Kind.READ && outcome == Outcome.DONE;
+    var read = pending.kind == OperationKind.READ && outcome == Outcome.DONE;
     if (read && pending.read != null) {
       seen.put(pending.key, pending.read.stamp());
     }

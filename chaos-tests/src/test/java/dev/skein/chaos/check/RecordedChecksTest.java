@@ -10,13 +10,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.chaos.check.KeptWrites.Final;
-import dev.skein.chaos.check.KeptWrites.Held;
-import dev.skein.chaos.history.Content;
+import dev.skein.chaos.check.DurableWrites.Final;
+import dev.skein.chaos.check.DurableWrites.Held;
 import dev.skein.chaos.history.History;
 import dev.skein.chaos.history.HistoryReader;
-import dev.skein.chaos.history.Kind;
+import dev.skein.chaos.history.ObjectContent;
 import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationKind;
 import dev.skein.chaos.history.Outcome;
 import dev.skein.chaos.history.StateCopy;
 import dev.skein.chaos.history.WatchEvent;
@@ -55,7 +55,7 @@ class RecordedChecksTest {
       assertThat(IndexOrder.check(made.history()))
           .as("seed " + seed)
           .isInstanceOf(Verdict.Held.class);
-      assertThat(KeptWrites.check(made.history(), List.of(end(made.state()))))
+      assertThat(DurableWrites.check(made.history(), List.of(end(made.state()))))
           .as("seed " + seed)
           .isInstanceOf(Verdict.Held.class);
     }
@@ -113,14 +113,14 @@ class RecordedChecksTest {
 
   // ---- Final states
 
-  private static Final end(Map<String, Content> objects) {
+  private static Final end(Map<String, ObjectContent> objects) {
     Map<String, Held> held = new HashMap<>();
     objects.forEach((key, content) -> held.put(key, new Held(content, Long.MAX_VALUE)));
     return new Final("m1", held);
   }
 
   private static Final end(long stamp, long version) {
-    return new Final("m2", Map.of(Operations.KEY, new Held(new Content(stamp, 0), version)));
+    return new Final("m2", Map.of(Operations.KEY, new Held(new ObjectContent(stamp, 0), version)));
   }
 
   private static Final end(long stamp) {
@@ -130,40 +130,40 @@ class RecordedChecksTest {
   @Test
   void theLastAcknowledgedChangeIsKept() {
     var history = List.of(created(1, 5, 0, 1), write(2, 6, 2, 3));
-    assertHeld(KeptWrites.check(history, List.of(end(2), end(2))));
-    assertViolated(KeptWrites.check(history, List.of(end(2), end(1))));
-    assertViolated(KeptWrites.check(history, List.of(end(0))));
-    assertThat(KeptWrites.check(history, List.of())).isInstanceOf(Verdict.Undecided.class);
+    assertHeld(DurableWrites.check(history, List.of(end(2), end(2))));
+    assertViolated(DurableWrites.check(history, List.of(end(2), end(1))));
+    assertViolated(DurableWrites.check(history, List.of(end(0))));
+    assertThat(DurableWrites.check(history, List.of())).isInstanceOf(Verdict.Undecided.class);
   }
 
   @Test
   void aChangeOfUnknownOutcomeMayHaveReplacedIt() {
     var history = List.of(created(1, 5, 0, 1), unknownWrite(2, 2));
-    assertHeld(KeptWrites.check(history, List.of(end(2))));
-    assertHeld(KeptWrites.check(history, List.of(end(1))));
-    assertViolated(KeptWrites.check(history, List.of(end(3))));
+    assertHeld(DurableWrites.check(history, List.of(end(2))));
+    assertHeld(DurableWrites.check(history, List.of(end(1))));
+    assertViolated(DurableWrites.check(history, List.of(end(3))));
   }
 
   @Test
   void aChangeOfUnknownOutcomeDoesNotComeBackAfterALaterOne() {
     var history = List.of(created(1, 5, 0, 1), unknownWrite(2, 2), write(3, 7, 3, 4));
-    assertHeld(KeptWrites.check(history, List.of(end(3, 7))));
-    assertHeld(KeptWrites.check(history, List.of(end(2, 8))));
-    assertViolated(KeptWrites.check(history, List.of(end(2, 6))));
+    assertHeld(DurableWrites.check(history, List.of(end(3, 7))));
+    assertHeld(DurableWrites.check(history, List.of(end(2, 8))));
+    assertViolated(DurableWrites.check(history, List.of(end(2, 6))));
   }
 
   @Test
   void lostObjectsAreCounted() {
     var history = List.of(created(1, 5, 0, 1), write(2, 6, 2, 3));
-    var verdict = KeptWrites.check(history, List.of(end(1), end(1)));
+    var verdict = DurableWrites.check(history, List.of(end(1), end(1)));
     assertThat(((Verdict.Violated) verdict).count()).isEqualTo(1);
   }
 
   @Test
   void aRemovedObjectStaysAway() {
     var history = List.of(created(1, 5, 0, 1), remove(6, 2, 3));
-    assertHeld(KeptWrites.check(history, List.of(end(0))));
-    assertViolated(KeptWrites.check(history, List.of(end(1))));
+    assertHeld(DurableWrites.check(history, List.of(end(0))));
+    assertViolated(DurableWrites.check(history, List.of(end(1))));
   }
 
   // ---- Watches
@@ -215,7 +215,7 @@ class RecordedChecksTest {
             told(event(5, "create"), event(6, "remove"), event(7, "update"), event(9, "remove")),
             0));
     var maybe = new ArrayList<>(CHANGES);
-    maybe.add(Operations.of(Kind.REMOVE, 0, 0, Outcome.UNKNOWN, 0, 0, 0));
+    maybe.add(Operations.of(OperationKind.REMOVE, 0, 0, Outcome.UNKNOWN, 0, 0, 0));
     assertHeld(
         WatchOrder.check(
             maybe,

@@ -7,8 +7,8 @@ import dev.skein.chaos.experiment.Experiment.Mode;
 import dev.skein.chaos.experiment.Experiment.Probe;
 import dev.skein.chaos.experiment.ExperimentReader.Bad;
 import dev.skein.chaos.experiment.ExperimentReader.Good;
-import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.FaultCatalogue;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -31,7 +31,7 @@ class ExperimentReaderTest {
     };
   }
 
-  private static List<Problem> problems(String text) {
+  private static List<FileProblem> problems(String text) {
     return switch (ExperimentReader.read(text)) {
       case Good good -> throw new AssertionError("good: " + good.experiment());
       case Bad bad -> bad.problems();
@@ -87,7 +87,7 @@ class ExperimentReaderTest {
     assertThat(experiment.guard().anyManagers()).isTrue();
     assertThat(experiment.guard().requireLabel()).isEqualTo("may.be.hurt");
     assertThat(experiment.verify())
-        .containsExactly(Check.LINEARIZABLE, Check.NO_LOST_ACK, Check.CONVERGED);
+        .containsExactly(FinalCheck.LINEARIZABLE, FinalCheck.NO_LOST_ACK, FinalCheck.CONVERGED);
     assertThat(experiment.convergeWithin()).isEqualTo(Duration.ofSeconds(30));
   }
 
@@ -120,7 +120,7 @@ class ExperimentReaderTest {
   @Test
   void allErrorsAreToldAtOnce() {
     var text = SMALLEST.replace("kill", "kil").replace("1s", "1x") + "verify: [linear]\n";
-    assertThat(problems(text)).extracting(Problem::line).containsExactly(4, 4, 5);
+    assertThat(problems(text)).extracting(FileProblem::line).containsExactly(4, 4, 5);
   }
 
   @Test
@@ -154,7 +154,7 @@ class ExperimentReaderTest {
 
   @Test
   void everyFaultsExampleIsGood() {
-    for (var fault : Catalogue.all()) {
+    for (var fault : FaultCatalogue.all()) {
       var options =
           fault.options().stream()
               .map(

@@ -2,7 +2,7 @@ package dev.skein.chaos.experiment;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.experiment.QuorumTest.FakeSight;
+import dev.skein.chaos.experiment.QuorumGuardTest.FakeSight;
 import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.host.HostCluster;
 import dev.skein.chaos.host.HostNode;
@@ -26,7 +26,7 @@ class InjectorTest {
   private final AtomicInteger injected = new AtomicInteger();
   private final AtomicInteger ended = new AtomicInteger();
   private final FakeSight sight = new FakeSight("m1", "m2", "m3");
-  private final Quorum quorum = new Quorum(sight, true, System::nanoTime);
+  private final QuorumGuard quorum = new QuorumGuard(sight, true, System::nanoTime);
 
   /// A step that needs no real node.
   private Injector injector(int number, String target, Journal journal, CountDownLatch stop) {
@@ -50,12 +50,12 @@ class InjectorTest {
         new Experiment.Step(
             Duration.ZERO,
             fault,
-            Target.of(target).orElseThrow(),
+            TargetSelector.of(target).orElseThrow(),
             Duration.ofSeconds(30),
             Map.of());
     return new Injector(
         HostCluster.told(nodes, directory),
-        new Plan.Entry(number, step, Optional.empty()),
+        new ExperimentPlan.Entry(number, step, Optional.empty()),
         ExperimentReaderTest.good(
             """
             apiVersion: chaos/v1
@@ -108,6 +108,6 @@ class InjectorTest {
   private static Journal journal() throws Exception {
     var nothing = new PrintStream(new ByteArrayOutputStream());
     return new Journal(
-        directory.resolve("timeline.jsonl"), new Screen(nothing, false, 80), System::nanoTime);
+        directory.resolve("timeline.jsonl"), new RunDisplay(nothing, false, 80), System::nanoTime);
   }
 }

@@ -1,9 +1,9 @@
 package dev.skein.chaos.gate;
 
 import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.FaultRequirement;
+import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.fault.Need;
-import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.host.process.Programs;
 import dev.skein.worker.sandbox.Layers;
@@ -46,7 +46,8 @@ final class ContainerFaults {
   private ContainerFaults() {}
 
   private static Fault fault(String name, String summary, String expected, Fault.Action action) {
-    return new Fault(name, summary, expected, List.of(Need.DISK), true, List.of(), action);
+    return new Fault(
+        name, summary, expected, List.of(FaultRequirement.DISK), true, List.of(), action);
   }
 
   /// Why a lab can't have one of these faults; empty if it can, and for other faults.
@@ -57,11 +58,11 @@ final class ContainerFaults {
         : Optional.empty();
   }
 
-  private static Sandbox sandbox(Site site) {
+  private static Sandbox sandbox(FaultTarget site) {
     return ((TestLab) site.cluster()).sandbox().orElseThrow();
   }
 
-  private static Injection killContainerd(Site site) throws IOException {
+  private static Injection killContainerd(FaultTarget site) throws IOException {
     var containerd = sandbox(site).containerd(site.member().name()).server();
     var survivor = Witness.create(site, sandbox(site).image());
     var victim = Witness.create(site, sandbox(site).image());
@@ -81,7 +82,7 @@ final class ContainerFaults {
     };
   }
 
-  private static Injection killShim(Site site) throws IOException {
+  private static Injection killShim(FaultTarget site) throws IOException {
     var witness = Witness.create(site, sandbox(site).image());
     var parent = witness.awaitProcess().parent();
     parent
@@ -95,7 +96,7 @@ final class ContainerFaults {
     };
   }
 
-  private static Injection loseRegistry(Site site) throws IOException {
+  private static Injection loseRegistry(FaultTarget site) throws IOException {
     var registry = sandbox(site).registryOf(site.member().name());
     var present = Witness.create(site, sandbox(site).image());
     var first = present.awaitProcess();
@@ -114,7 +115,7 @@ final class ContainerFaults {
   }
 
   /// Puts containerd's downloads on a file system that holds half a layer.
-  private static Injection fillDisk(Site site) throws IOException {
+  private static Injection fillDisk(FaultTarget site) throws IOException {
     var downloads =
         sandbox(site)
             .containerd(site.member().name())
@@ -138,7 +139,7 @@ final class ContainerFaults {
     };
   }
 
-  private static String newImage(Site site) throws IOException {
+  private static String newImage(FaultTarget site) throws IOException {
     var sandbox = sandbox(site);
     var name = "image-" + site.random().nextLong(Long.MAX_VALUE);
     var layer = Layers.random(sandbox.directory().resolve(name), LAYER_BYTES, site.random());

@@ -1,7 +1,7 @@
 package dev.skein.chaos.gate;
 
+import dev.skein.chaos.check.DurableWrites;
 import dev.skein.chaos.check.IndexOrder;
-import dev.skein.chaos.check.KeptWrites;
 import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.SlotUniqueness;
 import dev.skein.chaos.sabotage.Defect;
@@ -35,7 +35,7 @@ record ExitSummary(int code, Optional<String> leftOut, String last) {
             .formatted(
                 matrix.faults(),
                 result.acknowledged(),
-                result.broken(KeptWrites.CHECK),
+                result.broken(DurableWrites.CHECK),
                 result.broken(Linearizability.CHECK, IndexOrder.CHECK),
                 result.broken(SlotUniqueness.CHECK),
                 controls.caught().size(),

@@ -1,9 +1,9 @@
 package dev.skein.chaos.gate;
 
 import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.FaultRequirement;
+import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.fault.Need;
-import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.ConnectionFlood;
@@ -32,7 +32,7 @@ final class FrontDoor implements AutoCloseable {
               "route.update",
               "The replicas of a route are replaced",
               "Each leaves the proxies' tables and finishes its requests before it stops.",
-              List.of(Need.LAB),
+              List.of(FaultRequirement.LAB),
               false,
               List.of(),
               FrontDoor::update),
@@ -40,7 +40,7 @@ final class FrontDoor implements AutoCloseable {
               "route.flood",
               "Idle connections and TLS handshakes flood the node's HTTPS port",
               "Other clients are served, and no manager gains or loses the leadership.",
-              List.of(Need.LAB),
+              List.of(FaultRequirement.LAB),
               true,
               List.of(),
               FrontDoor::flood));
@@ -102,12 +102,12 @@ final class FrontDoor implements AutoCloseable {
     return Programs.output(cluster.command(cluster.workers().getFirst(), words));
   }
 
-  private static Injection update(Site site) throws IOException {
+  private static Injection update(FaultTarget site) throws IOException {
     skein(site.cluster(), "service", "update", "--force", "--quiet", SERVICE);
     return () -> {};
   }
 
-  private static Injection flood(Site site) throws IOException {
+  private static Injection flood(FaultTarget site) throws IOException {
     var lab = (TestLab) site.cluster();
     var reigns = lab.reigns().size();
     var door = new InetSocketAddress(site.member().address(), HTTPS_PORT);

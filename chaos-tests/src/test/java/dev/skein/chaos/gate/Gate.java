@@ -3,10 +3,10 @@ package dev.skein.chaos.gate;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.chaos.check.Verdict;
-import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.FaultCatalogue;
+import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.fault.NotNowException;
-import dev.skein.chaos.fault.Site;
+import dev.skein.chaos.fault.NoTargetException;
 import dev.skein.chaos.gate.GatePlan.Step;
 import dev.skein.chaos.history.History;
 import dev.skein.chaos.lab.Condition;
@@ -15,11 +15,11 @@ import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.lab.MeshProbe.Call;
 import dev.skein.chaos.lab.PostMortem;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.chaos.workload.Audit;
 import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
+import dev.skein.chaos.workload.WorkloadChecks;
 import dev.skein.chaos.workload.WorkloadSettings;
-import dev.skein.cli.dev.Clocks;
+import dev.skein.cli.dev.FakeClocks;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.format.Json;
 import dev.skein.testcluster.HttpConnection;
@@ -116,7 +116,7 @@ final class Gate {
     var isolated = Isolation.missing();
     isolated.ifPresent(why -> says.accept("nodes share this machine's network: " + why));
     var plan = TestLab.Plan.of(3, workers).withIsolation(isolated.isEmpty());
-    if (Clocks.library().isPresent()) {
+    if (FakeClocks.library().isPresent()) {
       plan = plan.withClocks();
     }
     if (isolated.isEmpty() && Sandbox.isAvailable()) {
@@ -197,7 +197,7 @@ final class Gate {
       }
       lab.note("auditing " + workload.acknowledged() + " acknowledged operations");
       all.addAll(
-          new Audit(managers, settings, System::nanoTime)
+          new WorkloadChecks(managers, settings, System::nanoTime)
               .of(history, workload.lastChange(), lab.reigns(), SOON));
       all.add(monitor.awaitConvergence(SOON));
       all.addAll(monitor.verdicts());
@@ -244,15 +244,15 @@ final class Gate {
       for (var target : targets) {
         injections.add(
             fault.inject(
-                new Site(
+                new FaultTarget(
                     lab,
                     target,
-                    Catalogue.options(fault, options(step, target)),
+                    FaultCatalogue.options(fault, options(step, target)),
                     DEADMAN,
                     random)));
       }
       LockSupport.parkNanos(step.hold().toNanos());
-    } catch (NotNowException e) {
+    } catch (NoTargetException e) {
       lab.note("   " + e.why());
       matrix.skip(row, e.why());
       return;

@@ -2,7 +2,7 @@ package dev.skein.chaos.gate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.gate.GatePlan.Step;
 import java.util.ArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -30,7 +30,7 @@ class GatePlanTest {
     for (var step : GatePlan.of(Row.ALL, false, 4).steps()) {
       var fault = step.row().findFault();
       assertThat(fault).as(step.row().name()).isPresent();
-      assertThat(Catalogue.options(fault.orElseThrow(), step.options())).isNotNull();
+      assertThat(FaultCatalogue.options(fault.orElseThrow(), step.options())).isNotNull();
       assertThat(step.hold()).isBetween(step.row().holdMin(), step.row().holdMax());
     }
   }

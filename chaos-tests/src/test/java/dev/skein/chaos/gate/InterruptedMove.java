@@ -6,12 +6,12 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 
-import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.fault.Fault.Option;
+import dev.skein.chaos.fault.FaultCatalogue;
+import dev.skein.chaos.fault.FaultRequirement;
+import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.fault.Need;
-import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
@@ -41,7 +41,7 @@ final class InterruptedMove {
           "A node dies during the move of a volume",
           "The move is completed or undone. One node has the volume, with every acknowledged"
               + " write.",
-          List.of(Need.DISK),
+          List.of(FaultRequirement.DISK),
           true,
           List.of(
               new Option("role", "source", "source|target|leader", "the node's part in the move"),
@@ -54,7 +54,7 @@ final class InterruptedMove {
   /// Leaves some seconds to pause rsync within a large line.
   private static final int SLOW_BYTES_PER_SECOND = Ledger.LARGE_BYTES / 4;
 
-  private final Site site;
+  private final FaultTarget site;
   private final TestLab lab;
   private final LabNode victim;
   private final LabNode source;
@@ -65,7 +65,7 @@ final class InterruptedMove {
   private List<ProcessHandle> paused = List.of();
 
   /// Creates the service, and begins the move.
-  private InterruptedMove(Site site) throws IOException {
+  private InterruptedMove(FaultTarget site) throws IOException {
     this.site = site;
     lab = (TestLab) site.cluster();
     victim = (LabNode) site.member();
@@ -163,8 +163,8 @@ final class InterruptedMove {
   /// A machine that stops takes its containers and its rsync along, which the catalogue's faults
   /// leave alone. Its daemon must not see them end.
   private Injection kill() throws IOException {
-    var fault = Catalogue.find(site.text("by")).orElseThrow();
-    var there = new Site(lab, victim, Map.of(), site.deadman(), site.random());
+    var fault = FaultCatalogue.find(site.text("by")).orElseThrow();
+    var there = new FaultTarget(lab, victim, Map.of(), site.deadman(), site.random());
     if (fault.name().equals("kill") || victim.isManager()) {
       return fault.inject(there);
     }

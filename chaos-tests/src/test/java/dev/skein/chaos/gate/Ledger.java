@@ -8,7 +8,7 @@ import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -119,7 +119,7 @@ record Ledger(TestLab lab, String name, Path outside) {
   /// Waits until the replica runs on a node, and has acknowledged a further line there.
   void awaitWriteOn(LabNode node) throws IOException {
     var id = Json.text(lab.object("/nodes/" + node), "ID");
-    var query = Query.of("/tasks").filters(Map.of("service", List.of(name))).toString();
+    var query = RequestTarget.of("/tasks").filters(Map.of("service", List.of(name))).toString();
     lab.await(
         new Condition(
             "the replica runs on " + node + " alone",

@@ -5,7 +5,7 @@ import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import dev.skein.manager.mutation.SpecLimits;
@@ -87,6 +87,6 @@ record ManyReplicas(TestLab lab, Workload workload, MeshProbe mesh, Matrix matri
   /// Tasks are created and removed in the order of their slots, so the last one is enough.
   private boolean hasLastTask() throws IOException {
     var last = Map.of("service", List.of(SERVICE), "name", List.of(SERVICE + "." + TASKS + "."));
-    return !lab.list(Query.of("/tasks").filters(last).toString()).isEmpty();
+    return !lab.list(RequestTarget.of("/tasks").filters(last).toString()).isEmpty();
   }
 }

@@ -1,7 +1,7 @@
 package dev.skein.chaos.gate;
 
-import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.FaultCatalogue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -261,7 +261,7 @@ public record Row(
 
   /// The row's fault, from the catalogue or the gate's own.
   Optional<Fault> findFault() {
-    return Catalogue.find(fault)
+    return FaultCatalogue.find(fault)
         .or(
             () ->
                 Stream.concat(ContainerFaults.ALL.stream(), FrontDoor.FAULTS.stream())

@@ -1,10 +1,10 @@
 package dev.skein.chaos.gate;
 
 import com.google.gson.JsonParser;
-import dev.skein.chaos.fault.Site;
+import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
 record Witness(Cluster cluster, String name) {
   private static final Duration SOON = Duration.ofMinutes(2);
 
-  static Witness create(Site site, String image) throws IOException {
+  static Witness create(FaultTarget site, String image) throws IOException {
     // Not from the seed: two runs on one machine must not find each other's processes.
     var name = "witness-" + UUID.randomUUID();
     var spec =
@@ -74,7 +74,7 @@ record Witness(Cluster cluster, String name) {
   }
 
   private void awaitTask(String field, String pattern) throws IOException {
-    var query = Query.of("/tasks").filters(Map.of("service", List.of(name))).toString();
+    var query = RequestTarget.of("/tasks").filters(Map.of("service", List.of(name))).toString();
     var wanted = Pattern.compile(pattern).asPredicate();
     cluster.await(
         new Condition(

@@ -66,7 +66,7 @@ public final class HistoryReader {
     return new Operation(
         (int) Json.number(json, "client", 0),
         Json.text(json, "key"),
-        Kind.valueOf(Json.text(json, "kind")),
+        OperationKind.valueOf(Json.text(json, "kind")),
         content(json),
         Json.number(json, "expected", 0),
         Outcome.valueOf(Json.text(json, "outcome")),
@@ -77,9 +77,9 @@ public final class HistoryReader {
         Json.text(json, "manager"));
   }
 
-  private static @Nullable Content content(JsonObject json) {
+  private static @Nullable ObjectContent content(JsonObject json) {
     return json.has("stamp")
-        ? new Content(Json.number(json, "stamp", 0), Json.number(json, "replicas", 0))
+        ? new ObjectContent(Json.number(json, "stamp", 0), Json.number(json, "replicas", 0))
         : null;
   }
 }

@@ -3,9 +3,9 @@ package dev.skein.chaos.lab;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.check.LeaderTerms;
 import dev.skein.chaos.check.LeaderTerms.Leadership;
-import dev.skein.cli.dev.Clocks;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.FakeClocks;
 import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.host.file.FileTree;
 import dev.skein.testcluster.FakeTime;
@@ -120,7 +120,7 @@ public final class TestLab extends Lab implements AutoCloseable {
           node -> prepare(plan, node, sandbox));
       for (var node : cluster.nodes()) {
         if (plan.clocks()) {
-          Clocks.reset(clock(node));
+          FakeClocks.reset(clock(node));
         }
       }
       return new TestLab(root, launcher, sandbox);
@@ -144,7 +144,7 @@ public final class TestLab extends Lab implements AutoCloseable {
   }
 
   private static Path clock(DevNode node) {
-    return node.directory().resolve(Clocks.FILE);
+    return node.directory().resolve(FakeClocks.FILE);
   }
 
   /// Each PID namespace has its own name for the file: owners in other namespaces would seem dead.

@@ -1,8 +1,8 @@
 package dev.skein.chaos.sabotage;
 
+import dev.skein.chaos.check.DurableWrites;
 import dev.skein.chaos.check.EqualStates;
 import dev.skein.chaos.check.IndexOrder;
-import dev.skein.chaos.check.KeptWrites;
 import dev.skein.chaos.check.LeaderTerms;
 import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.SlotUniqueness;
@@ -17,7 +17,7 @@ public enum Defect {
   FSYNC_OFF(
       "fsync-off",
       "FileChannel.force does nothing",
-      KeptWrites.CHECK,
+      DurableWrites.CHECK,
       1,
       List.of(
           force("org.apache.ratis.server.raftlog.segmented.BufferedWriteChannel"),

@@ -7,9 +7,9 @@ import dev.skein.chaos.history.History;
 import dev.skein.chaos.lab.PostMortem;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.chaos.lab.TestLab.Plan;
-import dev.skein.chaos.workload.Audit;
 import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
+import dev.skein.chaos.workload.WorkloadChecks;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.host.file.FileTree;
@@ -183,7 +183,7 @@ public final class SabotageRun {
       workload.awaitWatchers(WATCHERS_MAX);
       var verdicts =
           new ArrayList<>(
-              new Audit(managers, settings, System::nanoTime)
+              new WorkloadChecks(managers, settings, System::nanoTime)
                   .of(history, workload.lastChange(), lab.reigns(), AUDIT_MAX));
       // Skip the endpoints: the workload's tasks are never placed.
       monitor.verdicts().stream()

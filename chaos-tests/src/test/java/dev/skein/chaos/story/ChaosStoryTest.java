@@ -110,7 +110,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(2)
-  @ReleaseOnly(cheaper = "QuorumTest")
+  @ReleaseOnly(cheaper = "QuorumGuardTest")
   void anExperimentThatWouldHurtAMajorityIsRefused() throws Exception {
     var two =
         Files.writeString(
@@ -200,7 +200,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = {"ScoreTest", "OrderBookTest", "ClusterHealthTest"})
+  @ReleaseOnly(cheaper = {"ScoreTest", "AcknowledgedWritesTest", "ClusterHealthTest"})
   void whoGivesUpFindsTheClusterWholeAgainButNoPointsAfterALostWrite() throws Exception {
     skein("chaos", "exercise", "start", "leader-dies", "--seed", "6").ok();
     skein("chaos", "exercise", "submit", "--predict", "3").ok();

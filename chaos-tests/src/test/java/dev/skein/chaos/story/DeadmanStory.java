@@ -22,7 +22,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /// Faults whose injecting process is killed, or that undo themselves, leave the cluster as it was
-/// before. `DeadmanTest` tests the dead-man process alone.
+/// before. `DeadMansSwitchTest` tests the dead-man process alone.
 public abstract class DeadmanStory extends LabStory {
 
   /// Only daemons of the other build have this in their environment.
@@ -38,7 +38,7 @@ public abstract class DeadmanStory extends LabStory {
   }
 
   @Test
-  @ReleaseOnly(cheaper = "DeadmanTest")
+  @ReleaseOnly(cheaper = "DeadMansSwitchTest")
   void aDamagedSnapshotIsWholeAgainWhenWhoeverDamagedItIsKilled() throws Exception {
     makeEntries(2 * SNAPSHOT_INTERVAL);
     var node = lab.followers(SOON).getFirst();
@@ -72,7 +72,7 @@ public abstract class DeadmanStory extends LabStory {
   }
 
   @Test
-  @ReleaseOnly(cheaper = {"DeadmanTest", "ReleasedDataStoryTest"})
+  @ReleaseOnly(cheaper = {"DeadMansSwitchTest", "ReleasedDataStoryTest"})
   void anotherBuildTakesOverAManagersStateAndGivesItBack() throws Exception {
     var manager = lab.followers(SOON).getFirst();
     create("taken-over", 4, "sleep 1000", "{}");

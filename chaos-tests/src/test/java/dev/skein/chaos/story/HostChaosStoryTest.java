@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Experiments on a cluster known only by its API, like a real one. Its daemons run on this
 /// machine, but the experiments don't use that.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@ReleaseOnly(cheaper = {"DeadmanTest", "TlsTest"})
+@ReleaseOnly(cheaper = {"DeadMansSwitchTest", "TlsTest"})
 class HostChaosStoryTest {
 
   private static final String EXPERIMENT =

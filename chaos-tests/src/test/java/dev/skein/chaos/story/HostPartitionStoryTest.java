@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// A node known only by its API is cut off, and recovers although nothing can reach it meanwhile.
 /// Needs root, for the nodes' own networks.
 @NeedsRoot
-@ReleaseOnly(cheaper = "DeadmanTest", gateRows = "cut off a worker")
+@ReleaseOnly(cheaper = "DeadMansSwitchTest", gateRows = "cut off a worker")
 class HostPartitionStoryTest {
 
   private static final String EXPERIMENT =

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.FaultCatalogue;
+import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.client.ApiException;
@@ -48,10 +48,10 @@ public abstract class LabStory {
 
   public static Injection inject(String name, LabNode node, Map<String, String> options)
       throws IOException {
-    var fault = Catalogue.find(name).orElseThrow();
+    var fault = FaultCatalogue.find(name).orElseThrow();
     assertThat(fault.unsupported(lab)).isEmpty();
     return fault.inject(
-        new Site(lab, node, Catalogue.options(fault, options), DEADMAN, new Random(1)));
+        new FaultTarget(lab, node, FaultCatalogue.options(fault, options), DEADMAN, new Random(1)));
   }
 
   /// The time to connect to a node from the network that reaches all nodes; the shortest of several

@@ -9,13 +9,13 @@ import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.history.History;
 import dev.skein.chaos.history.HistoryReader;
-import dev.skein.chaos.history.Kind;
 import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationKind;
 import dev.skein.chaos.history.Outcome;
-import dev.skein.chaos.workload.Audit;
-import dev.skein.chaos.workload.Manager;
+import dev.skein.chaos.workload.ManagerEndpoint;
 import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
+import dev.skein.chaos.workload.WorkloadChecks;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.testcluster.TestCluster;
@@ -46,9 +46,9 @@ final class WorkloadStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(3, 0);
 
-  private static List<Manager> managers() {
+  private static List<ManagerEndpoint> managers() {
     return CLUSTER.nodes().stream()
-        .map(node -> new Manager(node.name(), Endpoint.parse(node.host())))
+        .map(node -> new ManagerEndpoint(node.name(), Endpoint.parse(node.host())))
         .toList();
   }
 
@@ -97,7 +97,7 @@ final class WorkloadStoryTest {
       workload.stopClients();
       assertThat(workload.awaitWatchers(SOON)).isTrue();
       var verdicts =
-          new Audit(managers(), settings, System::nanoTime)
+          new WorkloadChecks(managers(), settings, System::nanoTime)
               .of(history, workload.lastChange(), reigns(), SOON);
       assertThat(verdicts).hasSize(6).allSatisfy(WorkloadStoryTest::assertHeld);
       requireVariety(history.operations());
@@ -126,7 +126,7 @@ final class WorkloadStoryTest {
   /// Requires acknowledged operations of each kind, refused stale changes and some unknown
   /// outcomes. Otherwise the run proves little.
   private static void requireVariety(List<Operation> operations) {
-    for (var kind : Kind.values()) {
+    for (var kind : OperationKind.values()) {
       assertThat(operations)
           .as("acknowledged: " + kind)
           .anyMatch(operation -> operation.kind() == kind && operation.outcome() == Outcome.DONE);
@@ -134,7 +134,8 @@ final class WorkloadStoryTest {
     assertThat(operations)
         .anyMatch(
             operation ->
-                operation.kind() == Kind.COMPARE_AND_SET && operation.outcome() == Outcome.REFUSED)
+                operation.kind() == OperationKind.COMPARE_AND_SET
+                    && operation.outcome() == Outcome.REFUSED)
         .anyMatch(operation -> operation.outcome() == Outcome.UNKNOWN);
   }
 
@@ -143,7 +144,7 @@ final class WorkloadStoryTest {
     var forged = new ArrayList<>(operations);
     for (var i = 0; i < forged.size(); i++) {
       var read = forged.get(i);
-      var old = read.kind() == Kind.READ ? replacedBefore(read, operations) : null;
+      var old = read.kind() == OperationKind.READ ? replacedBefore(read, operations) : null;
       if (old != null) {
         forged.set(
             i,

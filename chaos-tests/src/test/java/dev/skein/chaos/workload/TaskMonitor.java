@@ -49,7 +49,7 @@ public final class TaskMonitor implements AutoCloseable {
   /// @param answerSeconds time limit for an answer
   /// @param nanoTime monotonic clock in nanoseconds
   public static TaskMonitor start(
-      List<Manager> managers,
+      List<ManagerEndpoint> managers,
       Predicate<String> included,
       Duration overlapMax,
       int answerSeconds,

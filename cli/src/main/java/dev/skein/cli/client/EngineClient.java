@@ -103,7 +103,7 @@ public final class EngineClient implements Closeable, TypedClient {
 
   /// Fetches an object below a path by its name or id.
   public JsonObject object(String path, String name) throws IOException {
-    return object(Query.of(path, name).toString());
+    return object(RequestTarget.of(path, name).toString());
   }
 
   /// The names of a list's objects, by id.

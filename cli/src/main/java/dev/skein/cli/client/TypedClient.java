@@ -32,7 +32,7 @@ public sealed interface TypedClient permits EngineClient {
   <M extends Message> M get(String target, M prototype) throws IOException;
 
   /// Fetches a message.
-  default <M extends Message> M get(Query target, M prototype) throws IOException {
+  default <M extends Message> M get(RequestTarget target, M prototype) throws IOException {
     return get(target.toString(), prototype);
   }
 
@@ -66,7 +66,7 @@ public sealed interface TypedClient permits EngineClient {
   }
 
   /// Sends a POST, as the other form does.
-  default <M extends Message> M post(Query target, @Nullable Message request, M prototype)
+  default <M extends Message> M post(RequestTarget target, @Nullable Message request, M prototype)
       throws IOException {
     return post(target.toString(), request, prototype);
   }

@@ -1,7 +1,7 @@
 package dev.skein.cli.command;
 
 import dev.skein.cli.command.system.VersionCommand;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.ArgumentParser;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command;
@@ -148,13 +148,15 @@ public final class Program {
     if (count < leaf.argumentsMin()) {
       throw new UsageException(
           "requires at least "
-              + Human.count(leaf.argumentsMin(), "argument")
+              + HumanUnits.count(leaf.argumentsMin(), "argument")
               + ". "
               + Help.usage(path, leaf));
     }
     if (count > max) {
       String limit =
-          max == 0 ? "accepts no arguments" : "requires at most " + Human.count(max, "argument");
+          max == 0
+              ? "accepts no arguments"
+              : "requires at most " + HumanUnits.count(max, "argument");
       throw new UsageException(
           "%s, \"%s\" is too many. %s"
               .formatted(limit, arguments.argument(max), Help.usage(path, leaf)));

@@ -1,6 +1,6 @@
 package dev.skein.cli.daemon;
 
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
@@ -64,7 +64,8 @@ final class ConfigFile {
   private static FailureException failure(Path file, int line, @Nullable String problem) {
     return new FailureException(
         UserText.oneLine(
-            "%s: line %d: %s".formatted(file, line, Human.ellipsis(String.valueOf(problem), 300))));
+            "%s: line %d: %s"
+                .formatted(file, line, HumanUnits.ellipsis(String.valueOf(problem), 300))));
   }
 
   private static Flag flag(List<Flag> flags, String name) {

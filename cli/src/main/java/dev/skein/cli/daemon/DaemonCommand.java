@@ -136,7 +136,7 @@ public final class DaemonCommand implements CommandProvider {
     if (config != null) {
       ConfigFile.read(Path.of(config), command().flags(), arguments);
     }
-    LogLines.install();
+    LogFormatter.install();
     RatisLogging.quiet();
     RPC_STREAMS.setLevel(Level.SEVERE);
     nameMachine();
@@ -156,7 +156,7 @@ public final class DaemonCommand implements CommandProvider {
       while (!context.interrupts().await(IdleMemory.INTERVAL.toNanos())) {
         memory.check();
       }
-      MachineShutdown.stopTasksIfDue(daemon, context.interrupts());
+      HostShutdown.stopTasksIfDue(daemon, context.interrupts());
     }
     return ExitCode.SUCCESS;
   }

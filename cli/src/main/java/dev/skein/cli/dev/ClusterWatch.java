@@ -1,6 +1,6 @@
 package dev.skein.cli.dev;
 
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.model.RealTime;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -15,8 +15,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/// Feeds a [Timeline] for as long as somebody asks for it. Whatever can hang, as a call to a frozen
-/// daemon does, has a thread of its own. Thread-safe.
+/// Feeds a [ClusterTimeline] for as long as somebody asks for it. Whatever can hang, as a call to a
+/// frozen daemon does, has a thread of its own. Thread-safe.
 @RealTime
 final class ClusterWatch {
   /// As long as an exercise may take, in which no manager may be left to ask.
@@ -29,7 +29,7 @@ final class ClusterWatch {
   private final Map<DevNode, ProcessHandle> daemons = new ConcurrentHashMap<>();
 
   // Guarded by this.
-  private @Nullable Timeline current;
+  private @Nullable ClusterTimeline current;
   private long askedAt;
 
   ClusterWatch(DevCluster cluster) {
@@ -37,13 +37,13 @@ final class ClusterWatch {
   }
 
   /// The timeline. After a time without interest it begins anew, so that it never has a gap.
-  synchronized Timeline timeline() throws IOException {
+  synchronized ClusterTimeline timeline() throws IOException {
     askedAt = System.nanoTime();
     if (current != null) {
       return current;
     }
     var nodes = cluster.nodes();
-    var timeline = new Timeline(InstantSource.system());
+    var timeline = new ClusterTimeline(InstantSource.system());
     for (var node : nodes) {
       findDaemon(node);
       var state = state(node);
@@ -67,7 +67,7 @@ final class ClusterWatch {
     Duration take() throws IOException;
   }
 
-  private void repeat(Timeline timeline, Look look) {
+  private void repeat(ClusterTimeline timeline, Look look) {
     Thread.startVirtualThread(
         () -> {
           while (isWanted(timeline)) {
@@ -82,14 +82,14 @@ final class ClusterWatch {
         });
   }
 
-  private synchronized boolean isWanted(Timeline timeline) {
+  private synchronized boolean isWanted(ClusterTimeline timeline) {
     if (System.nanoTime() - askedAt > INTEREST.toNanos()) {
       current = null;
     }
     return timeline.equals(current);
   }
 
-  private Duration lookAtProcesses(Timeline timeline, List<DevNode> nodes) {
+  private Duration lookAtProcesses(ClusterTimeline timeline, List<DevNode> nodes) {
     nodes.forEach(node -> timeline.process(node.name(), state(node)));
     return QUICK;
   }
@@ -105,7 +105,7 @@ final class ClusterWatch {
     node.process().ifPresent(daemon -> daemons.put(node, daemon));
   }
 
-  private Duration feelPulse(Timeline timeline, DevNode node) throws IOException {
+  private Duration feelPulse(ClusterTimeline timeline, DevNode node) throws IOException {
     var state = state(node);
     if (state.equals("stopped")) {
       // The search would compete with the election that is being timed.
@@ -118,14 +118,14 @@ final class ClusterWatch {
   }
 
   /// Asks the leader what `node ls`, `service ls` and `service ps` would show.
-  private static Duration list(Timeline timeline, DevNode node) throws IOException {
+  private static Duration list(ClusterTimeline timeline, DevNode node) throws IOException {
     if (timeline.leads(node.name())) {
       try (var client = node.client()) {
         var nodes = new ArrayList<Node>();
         var services = new ArrayList<Service>();
         var tasks = new ArrayList<Task>();
         // The tasks first, or a service that shrinks meanwhile would seem to have lost replicas.
-        var wanted = Query.of("/tasks").filter("desired-state", "running");
+        var wanted = RequestTarget.of("/tasks").filter("desired-state", "running");
         client.each(wanted, Task.getDefaultInstance(), tasks::add);
         client.each("/services", Service.getDefaultInstance(), services::add);
         client.each("/nodes", Node.getDefaultInstance(), nodes::add);

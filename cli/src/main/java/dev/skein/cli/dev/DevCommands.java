@@ -120,10 +120,10 @@ public final class DevCommands implements CommandProvider {
               var options = daemonOptions(arguments.positional());
               var layout = arguments.is("isolated") ? Layout.CONNECTED : Layout.ROUTED;
               var routing = RoutingConfig.newBuilder();
-              try (var ports = new RoutePorts()) {
+              try (var ports = new RoutePortLocks()) {
                 routing.setHttpPort(ports.choose(Routes.HTTP_PORT, OTHER_HTTP_PORT));
                 routing.setHttpsPort(ports.choose(Routes.HTTPS_PORT, OTHER_HTTPS_PORT));
-                var page = ports.choose(PagePort.USUAL, PagePort.USUAL + 1);
+                var page = ports.choose(DashboardPort.USUAL, DashboardPort.USUAL + 1);
                 var spec = new JsonObject();
                 spec.add("Routing", ProtoJson.toJson(routing.build()));
                 cluster.up(
@@ -162,9 +162,9 @@ public final class DevCommands implements CommandProvider {
   private static Map<String, String> prepare(
       CommandContext context, DevNode node, List<String> options, int pagePort) throws IOException {
     var root = DevCluster.of(context).root();
-    PagePort.remember(root, pagePort);
+    DashboardPort.remember(root, pagePort);
     // A worker too, because it may be promoted.
-    var page = PagePort.at(node, pagePort).address().getAddress().getHostAddress();
+    var page = DashboardPort.at(node, pagePort).address().getAddress().getHostAddress();
     var words = new ArrayList<>(List.of("--dashboard-listen", page + ":" + pagePort));
     words.addAll(options);
     Files.write(node.optionsFile(), words);

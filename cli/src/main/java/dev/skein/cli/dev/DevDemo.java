@@ -1,6 +1,6 @@
 package dev.skein.cli.dev;
 
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.Program;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.CommandContext;
@@ -57,7 +57,7 @@ record DevDemo(CommandContext context, DevCluster cluster) {
     try (var client = node.client()) {
       var exposed =
           Json.object(
-              client.object(Query.of("/images", image).path("/json").toString()),
+              client.object(RequestTarget.of("/images", image).path("/json").toString()),
               "Config.ExposedPorts");
       return WEB_PORTS.stream().filter(port -> exposed.has(port + "/tcp")).findFirst();
     }

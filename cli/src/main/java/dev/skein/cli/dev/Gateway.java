@@ -8,13 +8,13 @@ import java.util.List;
 import java.util.Map;
 
 /// The process on the host that serves a local cluster and outlives each of its nodes. It runs the
-/// [PublishedPorts], the [PagePort] and the [LabSocket].
+/// [PublishedPorts], the [DashboardPort] and the [LabSocket].
 public final class Gateway {
   private Gateway() {}
 
   /// The process of a cluster's gateway.
-  private static Background process(Path root) {
-    return new Background(root.resolve("gateway"));
+  private static BackgroundProcess process(Path root) {
+    return new BackgroundProcess(root.resolve("gateway"));
   }
 
   /// Starts a cluster's gateway unless it runs.
@@ -62,7 +62,7 @@ public final class Gateway {
   public static void main(String[] words) throws IOException, InterruptedException {
     var root = Path.of(words[0]);
     if (Files.exists(DevClusterFinder.pagePort(root))) {
-      PagePort.open(root);
+      DashboardPort.open(root);
       LabSocket.listen(root);
     }
     new PublishedPorts(root).serve();

@@ -54,7 +54,7 @@ final class LabSocket {
     var server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     server.bind(UnixDomainSocketAddress.of(socket));
     var lab = new LabSocket(root);
-    Relay.repeat(
+    PortForwarder.repeat(
         server,
         () -> {
           var daemon = server.accept();

@@ -26,8 +26,8 @@ record NodeContainerd(DevNode node) {
     return Programs.find("containerd").isPresent() && Programs.find("runc").isPresent();
   }
 
-  private Background process() {
-    return new Background(node.directory().resolve("containerd"));
+  private BackgroundProcess process() {
+    return new BackgroundProcess(node.directory().resolve("containerd"));
   }
 
   private Path config() {

@@ -3,10 +3,10 @@ package dev.skein.cli.dev;
 import static java.util.Objects.requireNonNull;
 
 import dev.skein.cli.client.DevClusterFinder;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.dev.Relay.Place;
-import dev.skein.cli.dev.Relay.Targets;
+import dev.skein.cli.dev.PortForwarder.Place;
+import dev.skein.cli.dev.PortForwarder.Targets;
 import dev.skein.host.net.Namespace;
 import dev.skein.model.AtomicFile;
 import dev.skein.model.NumericAddress;
@@ -55,7 +55,7 @@ final class PublishedPorts {
   private final Path root;
   private final Map<Route, Closeable> open = new HashMap<>();
   private final Semaphore changes = new Semaphore(0);
-  private final RoutePorts routePorts = new RoutePorts();
+  private final RoutePortLocks routePorts = new RoutePortLocks();
   private List<Published> published = List.of();
   private List<String> shown = List.of();
   private volatile @Nullable DevNode answering;
@@ -109,7 +109,7 @@ final class PublishedPorts {
 
   /// Begins a round at each event, so that a port is open before its first task runs.
   private void watchServices() {
-    var events = Query.of("/events").with("filters", "{\"type\":[\"service\"]}").toString();
+    var events = RequestTarget.of("/events").with("filters", "{\"type\":[\"service\"]}").toString();
     try {
       while (true) {
         var manager = answering;
@@ -185,7 +185,9 @@ final class PublishedPorts {
     for (var route : wanted) {
       Targets to = () -> targets(route);
       try {
-        open.put(route, route.udp ? Relay.udp(route.from, to) : Relay.tcp(route.from, to));
+        open.put(
+            route,
+            route.udp ? PortForwarder.udp(route.from, to) : PortForwarder.tcp(route.from, to));
       } catch (IOException | UnsupportedOperationException e) {
         failures.put(route, String.valueOf(e.getMessage()));
       }
@@ -213,7 +215,7 @@ final class PublishedPorts {
     if (port.getPublishedPort() == 0 || port.getProtocol() == Protocol.PROTOCOL_SCTP) {
       return List.of();
     }
-    return bound.map(List::of).orElse(Relay.LOCALHOST).stream()
+    return bound.map(List::of).orElse(PortForwarder.LOCALHOST).stream()
         .filter(InetAddress::isLoopbackAddress)
         .map(at -> new Place(Namespace.HOST, new InetSocketAddress(at, port.getPublishedPort())))
         .map(at -> new Route(at, port.getProtocol() == Protocol.PROTOCOL_UDP, bound.isPresent()))

@@ -1,6 +1,6 @@
 package dev.skein.cli.framework;
 
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.Timestamp;
@@ -37,7 +37,7 @@ public final class Filters {
 
   /// The target that asks a path of the API with the given filters.
   public static String target(String path, Arguments arguments) {
-    return Query.of(path).filters(of(arguments)).toString();
+    return RequestTarget.of(path).filters(of(arguments)).toString();
   }
 
   /// Prints a listing as [#FORMAT] and [#QUIET] say, and returns the exit code for success.
@@ -47,7 +47,8 @@ public final class Filters {
   }
 
   /// Adds a time option to a request.
-  public static void time(CommandContext context, Arguments arguments, String flag, Query query) {
+  public static void time(
+      CommandContext context, Arguments arguments, String flag, RequestTarget query) {
     String text = arguments.text(flag);
     if (text != null && !text.isEmpty()) {
       try {

@@ -1,7 +1,7 @@
 package dev.skein.cli.framework;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.UnreachableException;
 import java.io.IOException;
 
@@ -56,7 +56,8 @@ public final class ForEachArgument {
   public static Command.ClientAction removing(String path) {
     return calling(
         (context, arguments, client, name) -> {
-          Query query = Query.of(path, name).withSwitch("force", arguments.is("force"));
+          RequestTarget query =
+              RequestTarget.of(path, name).withSwitch("force", arguments.is("force"));
           context.warnOf(client.delete(query.toString()));
           context.println(name);
         });

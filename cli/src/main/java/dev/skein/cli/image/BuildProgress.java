@@ -1,6 +1,6 @@
 package dev.skein.cli.image;
 
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.model.UserText;
 import java.io.FilterInputStream;
@@ -46,7 +46,7 @@ public final class BuildProgress {
       say(line);
       return;
     }
-    context.out().print(CLEAR + Human.ellipsis(UserText.oneLine(line), context.columns() - 1));
+    context.out().print(CLEAR + HumanUnits.ellipsis(UserText.oneLine(line), context.columns() - 1));
     context.out().flush();
     drawnAt = context.nanoTime();
   }
@@ -60,7 +60,10 @@ public final class BuildProgress {
     show(
         "%s%s %s of %s"
             .formatted(
-                stage, context.terminal() ? bar : "", Human.bytes(done), Human.bytes(total)));
+                stage,
+                context.terminal() ? bar : "",
+                HumanUnits.bytes(done),
+                HumanUnits.bytes(total)));
   }
 
   /// Shows the progress of reading a stream.

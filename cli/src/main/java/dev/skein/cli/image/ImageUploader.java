@@ -2,7 +2,7 @@ package dev.skein.cli.image;
 
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.host.oci.ArchiveWriter;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.PackedImage;
@@ -93,7 +93,7 @@ public final class ImageUploader {
                 name,
                 layers.stream().filter(missing::contains).count(),
                 layers.size(),
-                Human.bytes(meter.total)));
+                HumanUnits.bytes(meter.total)));
     return committed;
   }
 

@@ -11,7 +11,7 @@ import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.model.YamlMapping;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
@@ -262,7 +262,8 @@ public final class ContainerTypes {
     String source = (Json.text(mount, "Type") + " " + Json.text(mount, "Source")).strip();
     String access = Json.flag(mount, "ReadOnly") ? ", read-only" : "";
     sheet.inner(label, source + " at " + Json.text(mount, "Target") + access);
-    sheet.innerIf(" Disk Size", Json.number(mount, "VolumeOptions.DiskBytes", 0), Human::bytes);
+    sheet.innerIf(
+        " Disk Size", Json.number(mount, "VolumeOptions.DiskBytes", 0), HumanUnits::bytes);
     sheet.innerIf(" Subpath", Json.text(mount, "ImageOptions.Subpath"));
     sheet.innerIf(" Seed", Json.text(mount, "VolumeOptions.SeedImage"));
   }

@@ -5,7 +5,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.compose.model.UnreadFields;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
@@ -75,7 +75,7 @@ record ValueType(
   static final ValueType BYTES =
       single(Kind.INTEGER, "bytes", Quantity::bytes)
           .written(UnreadFields::size)
-          .shownIfPositive(Human::bytes);
+          .shownIfPositive(HumanUnits::bytes);
 
   static final ValueType CPUS =
       single(Kind.INTEGER, "decimal", Quantity::nanoCpus)

@@ -2,7 +2,7 @@ package dev.skein.cli.option;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Failures;
@@ -39,7 +39,7 @@ final class VmTypes {
           .shown(
               (sheet, label, text) -> {
                 int bytes = text.getAsString().getBytes(StandardCharsets.UTF_8).length;
-                sheet.innerIf(label, bytes, Human::bytes);
+                sheet.innerIf(label, bytes, HumanUnits::bytes);
               });
 
   static final ValueType USER_DATA_FILE =

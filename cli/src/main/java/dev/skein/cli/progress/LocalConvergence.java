@@ -1,7 +1,7 @@
 package dev.skein.cli.progress;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -26,13 +26,13 @@ final class LocalConvergence {
       EngineClient client, ConvergenceRequest request, boolean justChanged) throws IOException {
     String id = request.getRef();
     Service.Builder service =
-        client.get(Query.of("/services", id), Service.getDefaultInstance()).toBuilder();
+        client.get(RequestTarget.of("/services", id), Service.getDefaultInstance()).toBuilder();
     TaskSpec.Builder task = service.getSpecBuilder().getTaskTemplateBuilder();
     // Answers in Docker's format name only the image.
     if (task.getContainerSpec().getImage().equals(RuntimeKind.PROCESS.placeholderImage())) {
       task.setRuntime(RuntimeKind.PROCESS.id());
     }
-    String explain = Query.of("/skein/v1/services", id).path("/explain").toString();
+    String explain = RequestTarget.of("/skein/v1/services", id).path("/explain").toString();
     ExplainServiceResponse.Builder why =
         client.get(explain, ExplainServiceResponse.getDefaultInstance()).toBuilder();
     ServiceConvergence.Builder answer = ServiceConvergence.newBuilder();

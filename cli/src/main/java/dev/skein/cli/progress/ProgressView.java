@@ -1,6 +1,6 @@
 package dev.skein.cli.progress;
 
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.proto.v1.ServiceConvergence;
@@ -75,14 +75,16 @@ final class ProgressView {
       case CONVERGENCE_STATE_VERIFYING -> {
         long seconds =
             progress.getStableIn().getSeconds() + Integer.signum(progress.getStableIn().getNanos());
-        yield "Waiting " + Human.count(seconds, "second") + " to verify that tasks are stable...";
+        yield "Waiting "
+            + HumanUnits.count(seconds, "second")
+            + " to verify that tasks are stable...";
       }
       default -> "";
     };
   }
 
   private static String bar(SlotProgress slot) {
-    String state = slot.hasState() ? Human.word(slot.getState()) : "";
+    String state = slot.hasState() ? HumanUnits.word(slot.getState()) : "";
     StringBuilder text = new StringBuilder(state);
     text.repeat(' ', Math.max(0, STATE_WIDTH - text.length())).append(" [");
     int filled = BAR_WIDTH * (STAGES.indexOf(state) + 1) / STAGES.size();

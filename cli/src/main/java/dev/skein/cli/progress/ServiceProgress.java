@@ -3,7 +3,7 @@ package dev.skein.cli.progress;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.model.Times;
@@ -138,7 +138,8 @@ public final class ServiceProgress {
   private static ServiceConvergence ask(
       EngineClient client, ConvergenceRequest request, boolean justChanged) throws IOException {
 
-    Query query = Query.of("/skein/v1/services", request.getRef()).path("/convergence");
+    RequestTarget query =
+        RequestTarget.of("/skein/v1/services", request.getRef()).path("/convergence");
     query.with("observedMs", Times.duration(request.getObserved()).toMillis());
     query.with("rollback", Boolean.toString(request.getRollback()));
     if (request.hasAfterRun()) {

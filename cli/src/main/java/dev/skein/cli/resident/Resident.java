@@ -17,8 +17,8 @@ import java.util.concurrent.locks.LockSupport;
 /// A client that stays for some minutes and runs its user's read-only commands: even an empty JVM
 /// takes longer to start than Docker's client takes for a whole command.
 ///
-/// It is only a shortcut. If it declines a [Call], dies or hangs, the launcher starts a JVM as
-/// usual, which is safe because the command changes nothing.
+/// It is only a shortcut. If it declines a [ResidentRequest], dies or hangs, the launcher starts a
+/// JVM as usual, which is safe because the command changes nothing.
 ///
 /// `resident.sh` starts it in a private, locked directory. Standard input is the pipe `calls`, with
 /// a line for each call. The file `pid` tells launchers that calls are welcome.
@@ -73,10 +73,10 @@ public final class Resident {
   private void listen() {
     new BufferedReader(new InputStreamReader(System.in, US_ASCII))
         .lines()
-        .forEach(line -> Call.parse(line).ifPresent(this::accept));
+        .forEach(line -> ResidentRequest.parse(line).ifPresent(this::accept));
   }
 
-  private void accept(Call call) {
+  private void accept(ResidentRequest call) {
     if (places.tryAcquire()) {
       Thread.ofPlatform().daemon().name("call").start(() -> serve(call));
     } else {
@@ -84,7 +84,7 @@ public final class Resident {
     }
   }
 
-  private void serve(Call call) {
+  private void serve(ResidentRequest call) {
     try {
       if (call.serve()) {
         idleSeconds.set(0);

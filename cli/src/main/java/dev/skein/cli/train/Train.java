@@ -6,9 +6,9 @@ import dev.skein.cli.Main;
 import dev.skein.cli.command.Program;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
-import dev.skein.cli.train.CannedDaemon.Answer;
-import dev.skein.cli.train.CannedDaemon.Request;
-import dev.skein.cli.whoami.Identity;
+import dev.skein.cli.train.FakeDaemon.Answer;
+import dev.skein.cli.train.FakeDaemon.Request;
+import dev.skein.cli.whoami.TaskIdentity;
 import dev.skein.cli.whoami.WhoamiServer;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.Diagnosis;
@@ -134,7 +134,7 @@ public final class Train {
     Path directory = Files.createTempDirectory("skein-train");
     Path socket = directory.resolve("s");
     List<String> failed = new ArrayList<>();
-    try (CannedDaemon daemon = new CannedDaemon(socket, Train::answer)) {
+    try (FakeDaemon daemon = new FakeDaemon(socket, Train::answer)) {
       for (String command : COMMANDS) {
         if (run(Map.of("SKEIN_HOST", "unix://" + socket), List.of(command.split(" ", -1))) != 0) {
           failed.add(command);
@@ -165,7 +165,7 @@ public final class Train {
   private static void answerOnce() throws IOException {
     InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     try (WhoamiServer server =
-        new WhoamiServer(Identity.of(Map.of()), any, true, () -> 0L, _ -> {})) {
+        new WhoamiServer(TaskIdentity.of(Map.of()), any, true, () -> 0L, _ -> {})) {
       Thread serving = Thread.ofPlatform().start(() -> serve(server));
       for (String target : List.of("/?format=json", "/health")) {
         try (Socket socket = new Socket(any.getAddress(), server.address().getPort())) {

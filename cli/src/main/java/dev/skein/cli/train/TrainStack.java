@@ -1,8 +1,8 @@
 package dev.skein.cli.train;
 
 import dev.skein.cli.Main;
-import dev.skein.cli.train.CannedDaemon.Answer;
-import dev.skein.cli.train.CannedDaemon.Request;
+import dev.skein.cli.train.FakeDaemon.Answer;
+import dev.skein.cli.train.FakeDaemon.Request;
 import dev.skein.host.file.FileTree;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.RevisionSummary;
@@ -75,7 +75,7 @@ public final class TrainStack {
     Path directory = Files.createTempDirectory("skein-train");
     Path socket = directory.resolve("s");
     Path project = Files.createDirectory(directory.resolve("project"));
-    try (CannedDaemon daemon = new CannedDaemon(socket, TrainStack::answer)) {
+    try (FakeDaemon daemon = new FakeDaemon(socket, TrainStack::answer)) {
       for (var file : PROJECT.entrySet()) {
         Files.writeString(project.resolve(file.getKey()), file.getValue());
       }

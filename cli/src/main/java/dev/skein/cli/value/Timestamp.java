@@ -1,6 +1,6 @@
 package dev.skein.cli.value;
 
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.model.GoDuration;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -37,7 +37,7 @@ public final class Timestamp {
   }
 
   private static @Nullable Instant instant(String text, ZoneId zone) {
-    Instant exact = Human.instant(text);
+    Instant exact = HumanUnits.instant(text);
     if (exact != null) {
       return exact;
     }

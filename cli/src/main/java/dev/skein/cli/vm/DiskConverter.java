@@ -2,7 +2,7 @@ package dev.skein.cli.vm;
 
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.image.BuildProgress;
 import dev.skein.cli.image.BuilderProgram;
@@ -50,7 +50,9 @@ final class DiskConverter {
     activity.say(
         "%s: converting %s of %s"
             .formatted(
-                disk.name(), Human.bytes(size), format == DiskFormat.VHD ? "vhd" : format.driver));
+                disk.name(),
+                HumanUnits.bytes(size),
+                format == DiskFormat.VHD ? "vhd" : format.driver));
     if (format == DiskFormat.QCOW2 || format.driver.equals("vmdk")) {
       check(disk, format, source);
     }
@@ -60,7 +62,7 @@ final class DiskConverter {
     var needed = number(task, "required", "measure", "-f", format.driver, "-O", "qcow2", source);
     if (needed >= BlobStore.UPLOAD_BYTES_MAX) {
       throw disk.refusal(
-          "it has more than " + Human.bytes(BlobStore.UPLOAD_BYTES_MAX) + " of data");
+          "it has more than " + HumanUnits.bytes(BlobStore.UPLOAD_BYTES_MAX) + " of data");
     }
     scratch.requireRoom(needed);
     var target = scratch.file();
@@ -189,7 +191,7 @@ final class DiskConverter {
     if (size == 0 || size > VIRTUAL_BYTES_MAX) {
       throw new FailureException(
           "cannot import %s: its size is %s, and a disk may have up to %s"
-              .formatted(name, Human.bytes(size), Human.bytes(VIRTUAL_BYTES_MAX)));
+              .formatted(name, HumanUnits.bytes(size), HumanUnits.bytes(VIRTUAL_BYTES_MAX)));
     }
   }
 

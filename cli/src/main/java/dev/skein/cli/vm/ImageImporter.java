@@ -1,6 +1,6 @@
 package dev.skein.cli.vm;
 
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.image.BuildProgress;
 import dev.skein.cli.image.NativeCrypto;
@@ -254,7 +254,7 @@ public record ImageImporter(
                     Vms.name(hardware.getFirmware()),
                     Vms.name(hardware.getDiskBus()),
                     Vms.name(hardware.getNetworkCard()),
-                    Human.count(disks.size(), "disk")),
+                    HumanUnits.count(disks.size(), "disk")),
             "Give these flags of \"service create\" to change that. Without --keep-disk, each start"
                 + " begins with the imported disks.",
             "Run it with: skein service create --name %1$s --vm --keep-disk %1$s %2$s"

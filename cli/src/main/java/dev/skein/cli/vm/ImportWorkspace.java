@@ -2,7 +2,7 @@ package dev.skein.cli.vm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.image.BuildProgress;
 import dev.skein.cli.image.BuilderProgram;
@@ -81,9 +81,9 @@ public final class ImportWorkspace {
       throw new FailureException(
           "no room for the import: it may need %s more in %s, which has %s free. Set TMPDIR to a directory on a larger disk"
               .formatted(
-                  Human.bytes(bytes + BlobStore.RESERVE_BYTES),
+                  HumanUnits.bytes(bytes + BlobStore.RESERVE_BYTES),
                   directory.getParent(),
-                  Human.bytes(free)));
+                  HumanUnits.bytes(free)));
     }
   }
 
@@ -150,7 +150,7 @@ public final class ImportWorkspace {
               if (end > bytesMax) {
                 throw new FailureException(
                     "cannot import %s: it unpacks to more than %s"
-                        .formatted(name, Human.bytes(bytesMax)));
+                        .formatted(name, HumanUnits.bytes(bytesMax)));
               }
               if (end % STEP_BYTES < length) {
                 requireRoom(length);

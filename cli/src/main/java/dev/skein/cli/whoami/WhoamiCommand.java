@@ -81,7 +81,7 @@ public final class WhoamiCommand {
     InetSocketAddress address = address(context, arguments);
     try (WhoamiServer server =
         new WhoamiServer(
-            Identity.of(context.environment()),
+            TaskIdentity.of(context.environment()),
             address,
             arguments.is("udp"),
             context::nanoTime,

@@ -49,7 +49,7 @@ public final class WhoamiServer implements Closeable {
   /// How long a client may take to close its side after the last answer.
   private static final int LINGER_MS = 5_000;
 
-  private final Identity identity;
+  private final TaskIdentity identity;
   private final LongSupplier nanoTime;
   private final IntConsumer exit;
   private final ServerSocket listener;
@@ -69,7 +69,7 @@ public final class WhoamiServer implements Closeable {
   /// @param exit ends the process with a code
   /// @throws IOException if the address is unavailable
   public WhoamiServer(
-      Identity identity,
+      TaskIdentity identity,
       InetSocketAddress address,
       boolean udp,
       LongSupplier nanoTime,
@@ -254,17 +254,17 @@ public final class WhoamiServer implements Closeable {
 
     private void answer(int first, InputStream in, OutputStream out) throws IOException {
       try {
-        Request request = Request.read(first, in);
+        WhoamiRequest request = WhoamiRequest.read(first, in);
         keepAlive = request.keepAlive();
         route(request, out);
-      } catch (Request.MalformedException e) {
+      } catch (WhoamiRequest.MalformedException e) {
         keepAlive = false;
         respond(400, "text/plain", e.getMessage() + "\n", false, out);
       }
     }
 
-    private void route(Request request, OutputStream out)
-        throws IOException, Request.MalformedException {
+    private void route(WhoamiRequest request, OutputStream out)
+        throws IOException, WhoamiRequest.MalformedException {
       boolean head = request.method().equals("HEAD");
       switch (request.path()) {
         case "/health" -> {
@@ -298,7 +298,7 @@ public final class WhoamiServer implements Closeable {
       }
     }
 
-    private void identify(Request request, OutputStream out) throws IOException {
+    private void identify(WhoamiRequest request, OutputStream out) throws IOException {
       boolean head = request.method().equals("HEAD");
       String format = request.query().getOrDefault("format", "");
       boolean json =

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.gson.JsonArray;
-import dev.skein.cli.train.CannedDaemon;
-import dev.skein.cli.train.CannedDaemon.Answer;
+import dev.skein.cli.train.FakeDaemon;
+import dev.skein.cli.train.FakeDaemon.Answer;
 import dev.skein.model.ApiToken;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -43,8 +43,8 @@ class EngineClientTest {
   @Test
   void aConnectionIsUsedAgainAfterAChunkedAnswer() throws IOException {
     Path socket = directory.resolve("s");
-    try (CannedDaemon daemon =
-            new CannedDaemon(
+    try (FakeDaemon daemon =
+            new FakeDaemon(
                 socket,
                 request ->
                     Answer.stream(
@@ -81,7 +81,7 @@ class EngineClientTest {
     var old = "application/json\r\nServer: Skein/0.1.0 (linux)";
     Path socket = directory.resolve("s");
     try (var _ =
-            new CannedDaemon(
+            new FakeDaemon(
                 socket,
                 request ->
                     new Answer(
@@ -101,8 +101,8 @@ class EngineClientTest {
   void aListIsReadElementByElement() throws IOException {
     Path socket = directory.resolve("s");
     var answers = new ArrayDeque<>(List.of("[{\"a\":1},2]", "null", "", "{}", "[1,", "[1] 2"));
-    try (CannedDaemon daemon =
-            new CannedDaemon(socket, request -> Answer.json(200, answers.removeFirst()));
+    try (FakeDaemon daemon =
+            new FakeDaemon(socket, request -> Answer.json(200, answers.removeFirst()));
         EngineClient client = new EngineClient(Endpoint.unix(socket), null)) {
       assertThat(client.list("/two")).hasSize(2);
       assertThat(client.list("/null")).isEmpty();
@@ -231,7 +231,10 @@ class EngineClientTest {
 
   @Test
   void queriesAreEncoded() {
-    assertThat(Query.of("/services", "a/b c").with("x", "é&").filters(Map.of("k", List.of("v"))))
+    assertThat(
+            RequestTarget.of("/services", "a/b c")
+                .with("x", "é&")
+                .filters(Map.of("k", List.of("v"))))
         .hasToString("/services/a%2Fb%20c?x=%C3%A9%26&filters=%7B%22k%22%3A%5B%22v%22%5D%7D");
   }
 

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Empty;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.cli.train.CannedDaemon;
-import dev.skein.cli.train.CannedDaemon.Answer;
+import dev.skein.cli.train.FakeDaemon;
+import dev.skein.cli.train.FakeDaemon.Answer;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import java.io.IOException;
@@ -23,14 +23,14 @@ class TypedClientTest {
   private static final Node BINARY = Node.newBuilder().setId("binary").build();
 
   private final AtomicReference<String> answer = new AtomicReference<>("");
-  private CannedDaemon daemon;
+  private FakeDaemon daemon;
   private EngineClient client;
 
   @BeforeEach
   void start(@TempDir Path directory) throws IOException {
     Path socket = directory.resolve("s");
     daemon =
-        new CannedDaemon(
+        new FakeDaemon(
             socket,
             request ->
                 request.target().equals("/binary")

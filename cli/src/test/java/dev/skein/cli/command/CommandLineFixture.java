@@ -2,9 +2,9 @@ package dev.skein.cli.command;
 
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
-import dev.skein.cli.train.CannedDaemon;
-import dev.skein.cli.train.CannedDaemon.Answer;
-import dev.skein.cli.train.CannedDaemon.Request;
+import dev.skein.cli.train.FakeDaemon;
+import dev.skein.cli.train.FakeDaemon.Answer;
+import dev.skein.cli.train.FakeDaemon.Request;
 import dev.skein.model.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -25,7 +25,7 @@ public final class CommandLineFixture implements AutoCloseable {
   static final Instant NOW = Instant.parse("2026-03-01T12:00:00Z");
 
   private final Path directory;
-  private final CannedDaemon daemon;
+  private final FakeDaemon daemon;
   private final Map<String, Supplier<Answer>> answers = new LinkedHashMap<>();
   private final Map<String, String> environment = new HashMap<>();
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -35,7 +35,7 @@ public final class CommandLineFixture implements AutoCloseable {
 
   public CommandLineFixture() throws IOException {
     directory = Files.createTempDirectory("skein-cli");
-    daemon = new CannedDaemon(directory.resolve("s"), this::answer);
+    daemon = new FakeDaemon(directory.resolve("s"), this::answer);
     environment.put("SKEIN_HOST", host());
     environment.put("TZ", "UTC");
     on("GET /distribution/", "{\"Descriptor\": {\"digest\": \"sha256:" + "0".repeat(64) + "\"}}");

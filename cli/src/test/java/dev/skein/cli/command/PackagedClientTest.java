@@ -11,7 +11,7 @@ import dev.skein.cli.command.CommandLineFixture.Result;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
-import dev.skein.cli.train.CannedDaemon.Answer;
+import dev.skein.cli.train.FakeDaemon.Answer;
 import dev.skein.host.log.DaemonLog;
 import dev.skein.model.UserText;
 import dev.skein.template.Template;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.cli.command.CommandLineFixture.Result;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.train.CannedDaemon.Answer;
+import dev.skein.cli.train.FakeDaemon.Answer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -3,7 +3,7 @@ package dev.skein.cli.command;
 import static dev.skein.cli.command.CommandLineFixture.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.train.CannedDaemon.Answer;
+import dev.skein.cli.train.FakeDaemon.Answer;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;

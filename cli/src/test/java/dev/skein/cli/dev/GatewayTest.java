@@ -3,7 +3,7 @@ package dev.skein.cli.dev;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.dev.Relay.Place;
+import dev.skein.cli.dev.PortForwarder.Place;
 import dev.skein.host.net.Namespace;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -37,7 +37,8 @@ class GatewayTest {
     try (var server = new ServerSocket(0, 1, SERVER)) {
       var port = server.getLocalPort();
       try (var _ =
-              Relay.tcp(neighbour(3, port), () -> List.of(neighbour(2, port), neighbour(1, port)));
+              PortForwarder.tcp(
+                  neighbour(3, port), () -> List.of(neighbour(2, port), neighbour(1, port)));
           var client = new Socket("127.79.0.3", port);
           var served = server.accept()) {
         client.getOutputStream().write("question".getBytes(UTF_8));
@@ -57,7 +58,7 @@ class GatewayTest {
     try (var server = new ServerSocket(0, 1, SERVER)) {
       server.setReceiveBufferSize(16 << 10);
       var port = server.getLocalPort();
-      try (var _ = Relay.tcp(neighbour(3, port), () -> List.of(neighbour(1, port)));
+      try (var _ = PortForwarder.tcp(neighbour(3, port), () -> List.of(neighbour(1, port)));
           var client = new Socket("127.79.0.3", port);
           var served = server.accept()) {
         Thread.startVirtualThread(
@@ -85,7 +86,8 @@ class GatewayTest {
       client.setSoTimeout(30_000);
       var port = server.getLocalPort();
       try (var _ =
-          Relay.udp(neighbour(3, port), () -> List.of(neighbour(2, port), neighbour(1, port)))) {
+          PortForwarder.udp(
+              neighbour(3, port), () -> List.of(neighbour(2, port), neighbour(1, port)))) {
         for (var size : List.of(1, 9000)) {
           client.send(new DatagramPacket(new byte[size], size, neighbour(3, port).address()));
           var question = new DatagramPacket(new byte[10_000], 10_000);
@@ -125,11 +127,11 @@ class GatewayTest {
   @Test
   void portsForRoutesAvoidServersAndOtherClustersButStayOpenToServers() throws IOException {
     try (var server = new ServerSocket(0, 1, SERVER);
-        var gateway = new RoutePorts();
-        var other = new RoutePorts()) {
+        var gateway = new RoutePortLocks();
+        var other = new RoutePortLocks()) {
       var taken = server.getLocalPort();
       int chosen;
-      try (var starting = new RoutePorts()) {
+      try (var starting = new RoutePortLocks()) {
         chosen = starting.choose(taken, taken);
         assertThat(chosen).isGreaterThan(taken);
         assertThat(other.choose(chosen, chosen)).isGreaterThan(chosen);

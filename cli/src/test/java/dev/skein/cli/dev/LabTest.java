@@ -28,7 +28,7 @@ class LabTest {
   private static final List<String> NAMES = List.of("m1", "m2", "m3");
 
   private Instant now = Instant.EPOCH;
-  private final Timeline timeline = new Timeline(() -> now);
+  private final ClusterTimeline timeline = new ClusterTimeline(() -> now);
   private int read;
 
   @BeforeEach
@@ -141,10 +141,10 @@ class LabTest {
 
   @Test
   void theOldestMomentsGoButEachSubjectKeepsItsState() {
-    for (var i = 0; i < 2 * Timeline.MOMENTS_MAX; i++) {
+    for (var i = 0; i < 2 * ClusterTimeline.MOMENTS_MAX; i++) {
       list("", 10 + i);
     }
-    assertThat(timeline.moments()).hasSize(Timeline.MOMENTS_MAX);
+    assertThat(timeline.moments()).hasSize(ClusterTimeline.MOMENTS_MAX);
     assertThat(timeline.moments().subList(0, 5))
         .extracting(Moment::getName)
         .containsExactly("cluster", "m1", "m2", "m3", "web");

@@ -114,21 +114,21 @@ class FormatTest {
         "-5,Less than a second"
   })
   void durationsReadAsDockersDo(long seconds, String words) {
-    assertThat(Human.duration(seconds)).isEqualTo(words);
+    assertThat(HumanUnits.duration(seconds)).isEqualTo(words);
   }
 
   @Test
   void timesBytesAndTextsAreShortened() {
     Instant now = Instant.parse("2026-01-01T00:10:00Z");
-    assertThat(Human.ago(now.minusSeconds(300), now)).isEqualTo("5 minutes ago");
-    assertThat(Human.instant("2026-01-01T01:10:00+01:00")).isEqualTo(now);
-    assertThat(Human.instant("0001-01-01T00:00:00Z")).isNull();
-    assertThat(Human.instant("soon")).isNull();
-    assertThat(Human.bytes(0)).isEqualTo("0B");
-    assertThat(Human.bytes(1536)).isEqualTo("1.5KiB");
-    assertThat(Human.bytes(16_638_439_424L)).isEqualTo("15.5GiB");
-    assertThat(Human.ellipsis("abcdef", 6)).isEqualTo("abcdef");
-    assertThat(Human.ellipsis("abcdefg", 6)).isEqualTo("abcde…");
+    assertThat(HumanUnits.ago(now.minusSeconds(300), now)).isEqualTo("5 minutes ago");
+    assertThat(HumanUnits.instant("2026-01-01T01:10:00+01:00")).isEqualTo(now);
+    assertThat(HumanUnits.instant("0001-01-01T00:00:00Z")).isNull();
+    assertThat(HumanUnits.instant("soon")).isNull();
+    assertThat(HumanUnits.bytes(0)).isEqualTo("0B");
+    assertThat(HumanUnits.bytes(1536)).isEqualTo("1.5KiB");
+    assertThat(HumanUnits.bytes(16_638_439_424L)).isEqualTo("15.5GiB");
+    assertThat(HumanUnits.ellipsis("abcdef", 6)).isEqualTo("abcdef");
+    assertThat(HumanUnits.ellipsis("abcdefg", 6)).isEqualTo("abcde…");
   }
 
   @Test

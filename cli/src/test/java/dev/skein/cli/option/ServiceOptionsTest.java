@@ -12,7 +12,7 @@ import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.compose.read.SchemaKeys;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.option.ValueType.Kind;
@@ -145,7 +145,7 @@ class ServiceOptionsTest {
       Descriptor message = found == null ? ServiceSpec.getDescriptor() : found.getMessageType();
       found =
           message.getFields().stream()
-              .filter(field -> Human.capital(field.getJsonName()).equals(name))
+              .filter(field -> HumanUnits.capital(field.getJsonName()).equals(name))
               .findFirst()
               .orElseThrow(() -> new AssertionError(message.getName() + " has no field " + name));
     }

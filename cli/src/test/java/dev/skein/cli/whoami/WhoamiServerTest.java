@@ -48,7 +48,7 @@ class WhoamiServerTest {
   void start() throws IOException {
     server =
         new WhoamiServer(
-            Identity.of(ENVIRONMENT),
+            TaskIdentity.of(ENVIRONMENT),
             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
             true,
             System::nanoTime,

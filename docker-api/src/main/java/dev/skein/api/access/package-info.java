@@ -1,4 +1,16 @@
-/// Checks the tokens, links and sessions that clients show, and tells when they end.
+/// Checks the tokens, login links and sessions that clients show.
+///
+/// 1. `PrincipalResolver` fixes a request's `Principal`, which is a token's user or else what the
+///    listener grants. The socket and client certificates grant admin, and other listeners grant
+///    nothing.
+/// 2. `Authenticator` checks a token once the manager's replica has reached the leader's index.
+///    `StreamRevoker` closes a stream when its token or its rights end.
+/// 3. `AccessGate` checks the role that the operation's `Access` needs. Operations on a single node
+///    are for admins. The manager that takes the request also checks blobs and registries
+///    (`ImageRights`), and the owner of an exec.
+///
+/// There is one exception: on a local cluster, a manager without a leader admits an admin's session
+/// by its own replica, to the lab alone (`LabSession`).
 @NullMarked
 package dev.skein.api.access;
 

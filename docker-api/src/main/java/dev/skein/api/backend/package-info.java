@@ -1,4 +1,4 @@
-/// What the routes call: the leader's control API and this node.
+/// The services that endpoints call: the leader's control API, and this node.
 @NullMarked
 package dev.skein.api.backend;
 

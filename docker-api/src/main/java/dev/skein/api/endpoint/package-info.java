@@ -1,5 +1,5 @@
-/// The table of all routes. Each noun has a package below, which translates HTTP and JSON to the
-/// control API.
+/// The table of all operations. Each noun has a package below, which translates HTTP and JSON to
+/// the control API.
 @NullMarked
 package dev.skein.api.endpoint;
 

@@ -1,4 +1,5 @@
-/// The HTTP server: listeners, connections, limits and routing. Knows no specific route or message.
+/// The HTTP server with its listeners, connections and limits. It knows no specific endpoint or
+/// message.
 @NullMarked
 package dev.skein.api.http;
 

@@ -1,5 +1,4 @@
-/// Work of the leader that acts outside the state, such as writing backups, and the settings that
-/// it needs.
+/// The interface of the work that runs only on the leader, and a manager's settings.
 @NullMarked
 package dev.skein.manager.leader;
 

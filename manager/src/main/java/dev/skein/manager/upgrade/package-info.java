@@ -1,4 +1,7 @@
-/// Rolls a package over the nodes: the leader's part.
+/// The leader's part in an upgrade. `UpgradePlanner` advances `Cluster.upgrade`, and the leader
+/// keeps sending each node its instruction. On the node, `Installer` starts `install.sh`. That
+/// script outlives the daemon, and restores the previous version unless the leader accepts the new
+/// daemon.
 @NullMarked
 package dev.skein.manager.upgrade;
 

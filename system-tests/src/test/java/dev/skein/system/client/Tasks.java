@@ -1,7 +1,7 @@
 package dev.skein.system.client;
 
 import com.google.gson.JsonElement;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.host.process.ProcFs;
 import dev.skein.testcluster.Await;
@@ -32,7 +32,7 @@ public record Tasks(
 
   /// All tasks of a service, from any manager.
   public static List<Tasks> of(TestNode manager, String service) throws IOException {
-    var query = Query.of("/tasks").filters(Map.of("service", List.of(service)));
+    var query = RequestTarget.of("/tasks").filters(Map.of("service", List.of(service)));
     try (var client = manager.client()) {
       return client.list(query.toString()).asList().stream().map(Tasks::parse).toList();
     }

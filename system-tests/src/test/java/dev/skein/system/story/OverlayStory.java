@@ -3,8 +3,8 @@ package dev.skein.system.story;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.fault.Catalogue;
-import dev.skein.chaos.fault.Site;
+import dev.skein.chaos.fault.FaultCatalogue;
+import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
@@ -125,9 +125,9 @@ abstract class OverlayStory extends ContainerLabStory {
   void wrongForwardingEntriesAreRepaired() throws Exception {
     manager.ok(words("service rm caller"));
     manager.ok(words("node update --availability active w1"));
-    var site = new Site(lab, lab.node("w1"), Map.of(), SOON.multipliedBy(3), new Random(1));
+    var site = new FaultTarget(lab, lab.node("w1"), Map.of(), SOON.multipliedBy(3), new Random(1));
     // Its end fails unless packets cross again.
-    Catalogue.find("overlay.fdb").orElseThrow().inject(site).end();
+    FaultCatalogue.find("overlay.fdb").orElseThrow().inject(site).end();
   }
 
   private static final String PROJECT =

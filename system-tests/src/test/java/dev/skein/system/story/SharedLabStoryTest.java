@@ -56,7 +56,7 @@ final class SharedLabStoryTest {
 
   @Nested
   @Order(2)
-  @ReleaseOnly(cheaper = "DeadmanTest")
+  @ReleaseOnly(cheaper = "DeadMansSwitchTest")
   final class Deadman extends DeadmanStory {}
 
   @Nested

@@ -1,5 +1,6 @@
-/// The agent's side of routes: takes their settings, keys and password files from the leader to the
-/// mesh, and keeps a sealed copy for a start without managers.
+/// The node's side of routes. It passes their settings, keys and password files from the leader to
+/// the mesh. They bypass the agent's journal, and an encrypted copy serves a start without
+/// managers.
 @NullMarked
 package dev.skein.worker.route;
 

@@ -3,8 +3,8 @@ package dev.skein.cli.command.access;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -52,7 +52,7 @@ public final class AuditCommand {
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    Query query = Query.of("/skein/v1/audit").filters(Filters.of(arguments));
+    RequestTarget query = RequestTarget.of("/skein/v1/audit").filters(Filters.of(arguments));
     Filters.time(context, arguments, "since", query);
     Filters.time(context, arguments, "until", query);
     String tail = arguments.text("tail");
@@ -86,7 +86,7 @@ public final class AuditCommand {
   }
 
   private static String time(String text, ZoneId zone) {
-    Instant time = Human.instant(text);
+    Instant time = HumanUnits.instant(text);
     return time == null
         ? text
         : DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time.atZone(zone).withNano(0));

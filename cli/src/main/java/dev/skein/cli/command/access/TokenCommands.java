@@ -1,8 +1,8 @@
 package dev.skein.cli.command.access;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
@@ -100,8 +100,8 @@ public final class TokenCommands {
         new Listing<Token>("ID")
             .column("ID", Token::getId)
             .column("User", Token::getUser)
-            .column("Kind", token -> Human.word(token.getKind()))
-            .column("CreatedAt", "CREATED", token -> Human.ago(token.getCreatedAt(), now))
+            .column("Kind", token -> HumanUnits.word(token.getKind()))
+            .column("CreatedAt", "CREATED", token -> HumanUnits.ago(token.getCreatedAt(), now))
             .column("Expires", token -> expiry(token, now))
             .field(
                 "ExpiresAt",
@@ -117,7 +117,9 @@ public final class TokenCommands {
     }
     var end = Times.instant(token.getExpiresAt());
     return LetterCase.lower(
-        end.isAfter(now) ? "in " + Human.words(now, end) : "expired " + Human.ago(end, now));
+        end.isAfter(now)
+            ? "in " + HumanUnits.words(now, end)
+            : "expired " + HumanUnits.ago(end, now));
   }
 
   private static Leaf rm() {
@@ -132,7 +134,7 @@ public final class TokenCommands {
                 (context, _, client, ref) -> {
                   // The secret must reach neither an error nor the audit log.
                   var id = ref.contains(Credential.PREFIX) ? ref.split("_", -1)[1] : ref;
-                  client.delete(Query.of(PATH, ForEachArgument.requireName(id)).toString());
+                  client.delete(RequestTarget.of(PATH, ForEachArgument.requireName(id)).toString());
                   context.println(id);
                 }));
   }

@@ -2,8 +2,8 @@ package dev.skein.cli.command.access;
 
 import com.google.protobuf.Empty;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
@@ -100,10 +100,11 @@ public final class UserCommands {
         new Listing<User>("ID")
             .column("ID", User::getId)
             .column("Name", user -> user.getSpec().getName())
-            .column("Role", user -> Human.word(user.getSpec().getRole()))
+            .column("Role", user -> HumanUnits.word(user.getSpec().getRole()))
             .column("Stacks", user -> String.join(",", user.getSpec().getStacksList()))
             .column("Shares", user -> text(user.getSpec().getSharesList()))
-            .field("CreatedAt", "CREATED", user -> Human.ago(user.getCreatedAt(), context.now()));
+            .field(
+                "CreatedAt", "CREATED", user -> HumanUnits.ago(user.getCreatedAt(), context.now()));
     client.each(Filters.target(PATH, arguments), User.getDefaultInstance(), listing::add);
     return Filters.print(context, arguments, listing.sortBy("Name"));
   }
@@ -137,7 +138,7 @@ public final class UserCommands {
 
   private static Empty replace(EngineClient client, String name, Arguments arguments)
       throws IOException {
-    var user = client.get(Query.of(PATH, name), User.getDefaultInstance());
+    var user = client.get(RequestTarget.of(PATH, name), User.getDefaultInstance());
     var stacks = new ArrayList<>(user.getSpec().getStacksList());
     var shares = new ArrayList<>(user.getSpec().getSharesList());
     // A misspelled name must not look like a right that was taken away.
@@ -168,7 +169,9 @@ public final class UserCommands {
     }
     var spec = user.getSpec().toBuilder().setRole(role).clearStacks().clearShares();
     var target =
-        Query.of(PATH, user.getId()).path("/update").with("version", user.getVersion().getIndex());
+        RequestTarget.of(PATH, user.getId())
+            .path("/update")
+            .with("version", user.getVersion().getIndex());
     return client.post(
         target, spec.addAllStacks(stacks).addAllShares(shares).build(), Empty.getDefaultInstance());
   }
@@ -191,7 +194,7 @@ public final class UserCommands {
                   var listing =
                       new Listing<Principal>("Name")
                           .column("Name", Principal::getUser)
-                          .column("Role", each -> Human.word(each.getRole()))
+                          .column("Role", each -> HumanUnits.word(each.getRole()))
                           .column("Stacks", each -> String.join(",", each.getStacksList()))
                           .column("Shares", each -> text(each.getSharesList()))
                           .column("Token", Principal::getTokenId);
@@ -211,7 +214,7 @@ public final class UserCommands {
     var parts = text.split(":", 2);
     for (var kind : ShareKind.values()) {
       var isKind = kind != ShareKind.SHARE_KIND_UNSPECIFIED && kind != ShareKind.UNRECOGNIZED;
-      if (isKind && parts.length == 2 && Human.word(kind).equals(parts[0])) {
+      if (isKind && parts.length == 2 && HumanUnits.word(kind).equals(parts[0])) {
         return Share.newBuilder().setKind(kind).setName(parts[1]).build();
       }
     }
@@ -220,7 +223,7 @@ public final class UserCommands {
 
   private static String text(List<Share> shares) {
     return shares.stream()
-        .map(share -> Human.word(share.getKind()) + ":" + share.getName())
+        .map(share -> HumanUnits.word(share.getKind()) + ":" + share.getName())
         .collect(Collectors.joining(","));
   }
 }

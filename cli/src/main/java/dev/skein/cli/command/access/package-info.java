@@ -1,4 +1,4 @@
-/// `skein user` and `skein token`.
+/// `skein user`, `skein token` and `skein audit`.
 @NullMarked
 package dev.skein.cli.command.access;
 

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.capacity;
 
 import dev.skein.cli.format.Csv;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.model.Quantity;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Amounts;
@@ -37,7 +37,7 @@ final class CapacityCells {
   }
 
   static String bytes(double value) {
-    return value < 0 ? NONE : Human.bytes(Math.round(value));
+    return value < 0 ? NONE : HumanUnits.bytes(Math.round(value));
   }
 
   static String percent(double share) {
@@ -54,7 +54,7 @@ final class CapacityCells {
         ? NONE
         : Quantity.cpus(resources.getNanoCpus())
             + " CPU, "
-            + Human.bytes(resources.getMemoryBytes());
+            + HumanUnits.bytes(resources.getMemoryBytes());
   }
 
   static String cpuShare(Amounts used, Resources size) {

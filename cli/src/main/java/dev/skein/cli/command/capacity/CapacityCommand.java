@@ -1,7 +1,7 @@
 package dev.skein.cli.command.capacity;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
@@ -53,8 +53,8 @@ public final class CapacityCommand {
         .calls(ClientAction.needing("capacity", CapacityCommand::run));
   }
 
-  static Query query(String path, Arguments arguments) {
-    return Query.of(path)
+  static RequestTarget query(String path, Arguments arguments) {
+    return RequestTarget.of(path)
         .withAny("range", arguments.text("range"))
         .withAny("minHistory", arguments.text("min-history"));
   }
@@ -69,7 +69,7 @@ public final class CapacityCommand {
     if (arguments.is("apply") && !format.equals("table")) {
       throw new UsageException("--apply does not go with --format " + format);
     }
-    Query query = query("/skein/v1/capacity", arguments);
+    RequestTarget query = query("/skein/v1/capacity", arguments);
     for (String service : arguments.positional()) {
       query.with("service", ForEachArgument.requireName(service));
     }
@@ -135,14 +135,15 @@ public final class CapacityCommand {
 
   private static UpdateWarnings reserve(EngineClient client, ServiceCapacity row)
       throws IOException {
-    var service = client.get(Query.of("/services", row.getId()), Service.getDefaultInstance());
+    var service =
+        client.get(RequestTarget.of("/services", row.getId()), Service.getDefaultInstance());
     var spec = service.getSpec().toBuilder();
     spec.getTaskTemplateBuilder()
         .getResourcesBuilder()
         .getReservationsBuilder()
         .mergeFrom(row.getRecommended());
-    Query update =
-        Query.of("/services", row.getId())
+    RequestTarget update =
+        RequestTarget.of("/services", row.getId())
             .path("/update")
             .with("version", service.getVersion().getIndex());
     return client.post(update, spec.build(), UpdateWarnings.getDefaultInstance());

@@ -2,7 +2,7 @@ package dev.skein.cli.command.capacity;
 
 import com.google.gson.JsonElement;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.command.task.NodeLookup;
 import dev.skein.cli.format.Csv;
@@ -67,7 +67,7 @@ public final class ConsolidateByUsage {
     if (arguments.is("keep-volumes") && arguments.is("move-volumes")) {
       throw new UsageException("--keep-volumes and --move-volumes do not go together");
     }
-    Query query = CapacityCommand.query("/skein/v1/consolidation", arguments);
+    RequestTarget query = CapacityCommand.query("/skein/v1/consolidation", arguments);
     for (String node : arguments.texts("without")) {
       query.with("without", NodeLookup.id(client, ForEachArgument.requireName(node)));
     }

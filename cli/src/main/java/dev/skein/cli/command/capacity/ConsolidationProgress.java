@@ -1,8 +1,8 @@
 package dev.skein.cli.command.capacity;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.progress.Poller;
@@ -83,7 +83,7 @@ final class ConsolidationProgress {
       boolean areEmpty = left.values().stream().allMatch(String::isEmpty);
       if (now.getState() == RearrangementState.REARRANGEMENT_STATE_STOPPED
           || (isDone && (areEmpty || sinceEnd++ == PATIENCE))) {
-        say(Human.capital(UserText.oneLine(now.getMessage())) + ".");
+        say(HumanUnits.capital(UserText.oneLine(now.getMessage())) + ".");
         conclude(emptied(now));
         return isDone && areEmpty ? ExitCode.SUCCESS : ExitCode.FAILURE;
       }
@@ -120,7 +120,7 @@ final class ConsolidationProgress {
     var replicas = new HashMap<String, Integer>();
     var ids = nodes.stream().map(PlannedNode::getId).toList();
     client.each(
-        Query.of("/tasks").filters(Map.of("node", ids)).toString(),
+        RequestTarget.of("/tasks").filters(Map.of("node", ids)).toString(),
         Task.getDefaultInstance(),
         task -> {
           if (TaskStates.isTerminal(task.getStatus().getState())) {
@@ -132,7 +132,7 @@ final class ConsolidationProgress {
             withGlobalTasks.add(task.getNodeId());
           }
         });
-    replicas.forEach((id, count) -> found.put(id, Human.count(count, "replica")));
+    replicas.forEach((id, count) -> found.put(id, HumanUnits.count(count, "replica")));
     for (var node : nodes) {
       String has = found.getOrDefault(node.getId(), "");
       if (!has.equals(left.put(node.getId(), has))) {

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.capacity;
 
 import dev.skein.cli.format.Csv;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Table;
 import dev.skein.proto.v1.Consolidation;
 import dev.skein.proto.v1.PlannedMove;
@@ -45,7 +45,7 @@ final class PlanTables {
     var lines = new ArrayList<>(List.of("REPLICA\tFROM\tTO\tDATA\tVOLUMES"));
     for (var move : plan.getMovesList()) {
       boolean hasData = move.getMove().getVolumesCount() > 0;
-      String data = move.getVolumeBytes() < 0 ? "unknown" : Human.bytes(move.getVolumeBytes());
+      String data = move.getVolumeBytes() < 0 ? "unknown" : HumanUnits.bytes(move.getVolumeBytes());
       lines.add(
           CapacityCells.line(
               move.getReplica(),
@@ -80,7 +80,7 @@ final class PlanTables {
           "Data to move:\t%s%s%s"
               .formatted(
                   isKnown ? "" : "at least ",
-                  Human.bytes(Math.max(0, plan.getVolumeBytes())),
+                  HumanUnits.bytes(Math.max(0, plan.getVolumeBytes())),
                   stops ? "; a replica stops for a moment when its volumes move" : ""));
     }
     if (plan.getWattsSaved() > 0) {

@@ -1,10 +1,10 @@
 package dev.skein.cli.command.capacity;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.task.NodeLookup;
 import dev.skein.cli.format.Csv;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -55,8 +55,8 @@ public final class UsageCommand {
       throw new UsageException("give only one of --service, --stack and --node");
     }
     String node = arguments.text("node");
-    Query query =
-        Query.of("/skein/v1/usage")
+    RequestTarget query =
+        RequestTarget.of("/skein/v1/usage")
             .withAny("range", arguments.text("range"))
             .withAny("service", arguments.text("service"))
             .withAny("stack", arguments.text("stack"))
@@ -115,8 +115,8 @@ public final class UsageCommand {
     String number = Csv.plain(value);
     return switch (line.measure) {
       case CPUS -> number;
-      case MEMORY -> Human.bytes(Math.round(value));
-      case READ, WRITTEN, RECEIVED, SENT -> Human.bytes(Math.round(value)) + "/s";
+      case MEMORY -> HumanUnits.bytes(Math.round(value));
+      case READ, WRITTEN, RECEIVED, SENT -> HumanUnits.bytes(Math.round(value)) + "/s";
       case REQUESTS, ERRORS -> number + "/s";
     };
   }

@@ -1,4 +1,4 @@
-/// `skein capacity` and `skein swarm consolidate --by usage`.
+/// `skein capacity`, `skein usage` and `skein swarm consolidate --by usage`.
 @NullMarked
 package dev.skein.cli.command.capacity;
 

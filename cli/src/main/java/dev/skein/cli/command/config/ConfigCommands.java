@@ -3,10 +3,10 @@ package dev.skein.cli.command.config;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.service.FileFlags;
 import dev.skein.cli.command.service.ServiceFlags;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -144,7 +144,7 @@ public enum ConfigCommands {
     JsonObject spec = Json.object(read, "Spec");
     spec.addProperty("Data", data);
     context.warnOf(
-        client.post(Query.of(path(), name).path("/update").version(read).toString(), spec));
+        client.post(RequestTarget.of(path(), name).path("/update").version(read).toString(), spec));
     return read;
   }
 
@@ -199,8 +199,8 @@ public enum ConfigCommands {
   }
 
   private static String ago(JsonElement config, String field, Instant now) {
-    Instant at = Human.instant(Json.text(config, field));
-    return at == null ? "" : Human.ago(at, now);
+    Instant at = HumanUnits.instant(Json.text(config, field));
+    return at == null ? "" : HumanUnits.ago(at, now);
   }
 
   private Leaf inspect() {

@@ -2,7 +2,7 @@ package dev.skein.cli.command.copy;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.model.UserText;
@@ -139,7 +139,7 @@ final class CopyTransfer {
 
   private synchronized void show(String end) {
     if (context.terminal() && over != end.isEmpty()) {
-      context.err().print("\r\u001b[K" + Human.bytes(bytes.get()) + " copied" + end);
+      context.err().print("\r\u001b[K" + HumanUnits.bytes(bytes.get()) + " copied" + end);
       context.err().flush();
     }
   }

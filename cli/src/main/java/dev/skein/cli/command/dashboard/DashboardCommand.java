@@ -3,7 +3,7 @@ package dev.skein.cli.command.dashboard;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.SshChannel;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -50,7 +50,7 @@ public final class DashboardCommand {
       CommandContext context, EngineClient client, Endpoint daemon, @Nullable String user)
       throws IOException {
     var local = DevClusterFinder.page(daemon, context.environment());
-    var target = Query.of("/skein/v1/dashboard/link").withAny("user", user);
+    var target = RequestTarget.of("/skein/v1/dashboard/link").withAny("user", user);
     target.withSwitch(
         "loopback", local != null || (daemon instanceof Endpoint.Ssh && user == null));
     var link = client.post(target, null, DashboardLink.getDefaultInstance());

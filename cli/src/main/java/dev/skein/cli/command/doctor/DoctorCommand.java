@@ -51,7 +51,7 @@ public final class DoctorCommand {
     findings.render(COLUMNS, format);
     int code;
     try {
-      AbsentDaemon.ruleOut(context);
+      OfflineChecks.ruleOut(context);
       if (!arguments.is("overlay") || !withOverlay(context, client, findings)) {
         findings.add(ask(client));
       }
@@ -60,7 +60,7 @@ public final class DoctorCommand {
               || (arguments.is("strict") && findings.count(Findings.WARNING) > 0);
       code = failed ? ExitCode.FAILURE : ExitCode.SUCCESS;
     } catch (UnreachableException e) {
-      new AbsentDaemon(context).examine(e, findings);
+      new OfflineChecks(context).examine(e, findings);
       code = ExitCode.UNREACHABLE;
     }
     context.out().print(format == null ? findings.summary() : findings.render(COLUMNS, format));

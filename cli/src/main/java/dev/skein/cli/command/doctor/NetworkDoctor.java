@@ -3,8 +3,8 @@ package dev.skein.cli.command.doctor;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TrialNetwork;
+import dev.skein.cli.client.ProbeNetwork;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -67,7 +67,7 @@ public final class NetworkDoctor {
     if (Json.flag(swarm, "ControlAvailable")) {
       tryNetwork(options, Json.text(swarm, "NodeID"));
     } else {
-      List<Finding> findings = TrialNetwork.findings(client);
+      List<Finding> findings = ProbeNetwork.findings(client);
       found.add(findings);
       if (findings.size() == 1 || !options.isEmpty()) {
         fail("a temporary network", "only a manager can test with one: run this there");
@@ -88,7 +88,7 @@ public final class NetworkDoctor {
 
   /// @param self the node to test from; null for every node
   private void tryNetwork(JsonObject options, @Nullable String self) throws IOException {
-    TrialNetwork trial = new TrialNetwork("doctor-" + Long.toString(deadline & 0xffffffffL, 36));
+    ProbeNetwork trial = new ProbeNetwork("doctor-" + Long.toString(deadline & 0xffffffffL, 36));
     context.interrupts().arm();
     try {
       trial.create(client, options);
@@ -98,7 +98,7 @@ public final class NetworkDoctor {
     }
   }
 
-  private void examine(TrialNetwork trial, @Nullable String self) throws IOException {
+  private void examine(ProbeNetwork trial, @Nullable String self) throws IOException {
     List<JsonElement> nodes = client.list("/nodes").asList();
     long able = nodes.stream().filter(node -> obstacle(node).isEmpty()).count();
     Map<String, String> states = await(() -> states(trial), now -> running(now) >= able);
@@ -106,7 +106,7 @@ public final class NetworkDoctor {
     long ways = senders * (running(states) - 1);
     List<Finding> findings =
         await(
-            () -> self == null ? DoctorCommand.ask(client) : TrialNetwork.findings(client),
+            () -> self == null ? DoctorCommand.ask(client) : ProbeNetwork.findings(client),
             now -> trial.own(now).size() >= ways);
     found.add(findings);
     if (trial.own(findings).size() < ways) {
@@ -130,10 +130,10 @@ public final class NetworkDoctor {
   }
 
   /// By node id: that a task runs there, or else the most telling state with its error.
-  private Map<String, String> states(TrialNetwork trial) throws IOException {
+  private Map<String, String> states(ProbeNetwork trial) throws IOException {
     Map<String, String> states = new HashMap<>();
     client.each(
-        Query.of("/tasks").filter("service", trial.name()),
+        RequestTarget.of("/tasks").filter("service", trial.name()),
         task -> {
           String error = Json.text(task, "Status.Err");
           String state = Json.text(task, "Status.State") + (error.isEmpty() ? "" : ": " + error);

@@ -117,11 +117,11 @@ public final class SupportBundle {
 
   private void fetch() throws IOException {
     try (EngineClient client = context.client(SECONDS_MAX)) {
-      AbsentDaemon.ruleOut(context);
+      OfflineChecks.ruleOut(context);
       client.each("/skein/v1/support-bundle", BundleFile.getDefaultInstance(), this::add);
     } catch (UnreachableException | ApiException e) {
       missing.add("the daemon's answer: " + e.getMessage());
-      AbsentDaemon daemon = new AbsentDaemon(context);
+      OfflineChecks daemon = new OfflineChecks(context);
       if (e instanceof UnreachableException unreachable) {
         daemon.examine(unreachable, findings);
       }

@@ -2,7 +2,7 @@ package dev.skein.cli.command.image;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -29,14 +29,14 @@ final class ClusterImageListing {
     Listing<Row> listing =
         new Listing<Row>("Digest")
             .column("Name", Row::name)
-            .column("Digest", row -> Human.digest(row.image().getDigest(), full))
-            .column("Size", row -> Human.bytes(row.image().getSize()))
+            .column("Digest", row -> HumanUnits.digest(row.image().getDigest(), full))
+            .column("Size", row -> HumanUnits.bytes(row.image().getSize()))
             .column("Copies", row -> row.image().getHoldersCount())
             .column("Holders", row -> String.join(",", row.image().getHoldersList()))
             .column(
                 "PushedSince",
                 "PUSHED",
-                row -> Human.ago(row.image().getCreatedAt(), context.now()));
+                row -> HumanUnits.ago(row.image().getCreatedAt(), context.now()));
     StoredImageList all =
         ofNewDaemon(() -> client.get("/skein/v1/images", StoredImageList.getDefaultInstance()));
     for (StoredImage image : all.getImagesList()) {

@@ -5,8 +5,8 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LoginStore;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -92,15 +92,17 @@ public final class ImageCommands {
             .field("Tag", Named::tag)
             .field("Digest", named -> named.id(true))
             .field("ID", "IMAGE ID", named -> named.id(arguments.is("no-trunc")))
-            .field("CreatedSince", "CREATED", named -> Human.ago(named.created(), context.now()))
+            .field(
+                "CreatedSince", "CREATED", named -> HumanUnits.ago(named.created(), context.now()))
             .field("CreatedAt", "CREATED AT", named -> named.created().toString())
-            .field("Size", named -> Human.bytes(Json.number(named.image(), "Size", 0)))
+            .field("Size", named -> HumanUnits.bytes(Json.number(named.image(), "Size", 0)))
             .field("Containers", named -> Json.text(named.image(), "Containers"));
     Map<String, List<String>> filters = Filters.of(arguments);
     arguments
         .positional()
         .forEach(name -> filters.computeIfAbsent("reference", _ -> new ArrayList<>()).add(name));
-    for (JsonElement image : client.list(Query.of("/images/json").filters(filters).toString())) {
+    for (JsonElement image :
+        client.list(RequestTarget.of("/images/json").filters(filters).toString())) {
       List<String> tags = Json.texts(image, "RepoTags");
       List<String> names = tags.isEmpty() ? Json.texts(image, "RepoDigests") : tags;
       for (String name : names.isEmpty() ? List.of("<none>:<none>") : names) {
@@ -121,7 +123,7 @@ public final class ImageCommands {
     }
 
     String id(boolean full) {
-      return Human.digest(Json.text(image, "Id"), full);
+      return HumanUnits.digest(Json.text(image, "Id"), full);
     }
 
     Instant created() {
@@ -146,7 +148,8 @@ public final class ImageCommands {
     }
     ImageName name = ImageName.parse(arguments.argument(0));
     client.useRegistryAuth(new LoginStore(context.environment()).get(name.host()));
-    String target = Query.of("/images/create").with("fromImage", name.toString()).toString();
+    String target =
+        RequestTarget.of("/images/create").with("fromImage", name.toString()).toString();
     try (var answer =
         new InputStreamReader(client.stream("POST", target).body(), StandardCharsets.UTF_8)) {
       var lines = new Json.Sequence(answer);
@@ -175,7 +178,7 @@ public final class ImageCommands {
             Inspection.of(
                 "image",
                 (client, _, name) ->
-                    client.object(Query.of("/images", name).path("/json").toString()),
+                    client.object(RequestTarget.of("/images", name).path("/json").toString()),
                 ImageCommands::pretty));
   }
 
@@ -185,7 +188,7 @@ public final class ImageCommands {
     sheet.lineIf("Tags", words(image, "RepoTags"));
     sheet.line("Created at", Json.text(image, "Created"));
     sheet.line("Platform", Json.text(image, "Os") + "/" + Json.text(image, "Architecture"));
-    sheet.line("Size", Human.bytes(Json.number(image, "Size", 0)));
+    sheet.line("Size", HumanUnits.bytes(Json.number(image, "Size", 0)));
     sheet.lineIf("Entrypoint", words(image, "Config.Entrypoint"));
     sheet.lineIf("Command", words(image, "Config.Cmd"));
     sheet.lineIf("User", Json.text(image, "Config.User"));
@@ -212,7 +215,8 @@ public final class ImageCommands {
   private static void remove(
       CommandContext context, Arguments arguments, EngineClient client, String name)
       throws IOException {
-    Query query = Query.of("/images", name).with("force", Boolean.toString(arguments.is("force")));
+    RequestTarget query =
+        RequestTarget.of("/images", name).with("force", Boolean.toString(arguments.is("force")));
     printSteps(context, client.delete(query.toString()).getAsJsonArray());
   }
 
@@ -250,11 +254,11 @@ public final class ImageCommands {
       filters.putIfAbsent("dangling", List.of(Boolean.toString(!all)));
       String route = cluster ? "/skein/v1/images/prune" : "/images/prune";
       EngineClient.Change<JsonElement> request =
-          () -> client.post(Query.of(route).filters(filters).toString(), null);
+          () -> client.post(RequestTarget.of(route).filters(filters).toString(), null);
       JsonElement removed = cluster ? ClusterImageListing.ofNewDaemon(request) : request.attempt();
       printSteps(context, Json.array(removed, "ImagesDeleted"));
       context.println(
-          "Total reclaimed space: " + Human.bytes(Json.number(removed, "SpaceReclaimed", 0)));
+          "Total reclaimed space: " + HumanUnits.bytes(Json.number(removed, "SpaceReclaimed", 0)));
     }
     return ExitCode.SUCCESS;
   }

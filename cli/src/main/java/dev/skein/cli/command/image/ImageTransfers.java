@@ -2,8 +2,8 @@ package dev.skein.cli.command.image;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.UsageException;
@@ -93,7 +93,7 @@ public final class ImageTransfers {
   /// Gives an image another name.
   public void tag(String source, ImageName target) throws IOException {
     var query =
-        Query.of("/images", source)
+        RequestTarget.of("/images", source)
             .path("/tag")
             .with("repo", target.host() + "/" + target.repository())
             .with("tag", target.tag());
@@ -172,7 +172,8 @@ public final class ImageTransfers {
   }
 
   private void send(PackedImage image, boolean isManager) throws IOException {
-    var name = image.tags().isEmpty() ? Human.shortId(image.top().hex()) : image.tags().getFirst();
+    var name =
+        image.tags().isEmpty() ? HumanUnits.shortId(image.top().hex()) : image.tags().getFirst();
     try {
       if (isManager) {
         var _ = uploads.push(name, image, "");
@@ -188,7 +189,7 @@ public final class ImageTransfers {
   ///
   /// @param file null for standard output
   public void save(List<String> names, @Nullable Path file) throws IOException {
-    var query = Query.of("/images/get");
+    var query = RequestTarget.of("/images/get");
     names.forEach(name -> query.with("names", name));
     Blob.Content archive = () -> client.stream(query.toString()).body();
     if (file == null) {

@@ -4,9 +4,9 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.doctor.NetworkDoctor;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -55,7 +55,7 @@ public final class NetworkCommands {
     boolean full = arguments.is("no-trunc");
     Listing<JsonElement> listing =
         new Listing<JsonElement>("ID")
-            .column("ID", "NETWORK ID", network -> Human.id(Json.text(network, "Id"), full))
+            .column("ID", "NETWORK ID", network -> HumanUnits.id(Json.text(network, "Id"), full))
             .column("Name", network -> Json.text(network, "Name"))
             .column("Driver", network -> Json.text(network, "Driver"))
             .column("Scope", network -> Json.text(network, "Scope"))
@@ -82,7 +82,7 @@ public final class NetworkCommands {
   private static JsonObject fetch(EngineClient client, Arguments arguments, String name)
       throws IOException {
     String verbose = Boolean.toString(arguments.is("verbose") || arguments.is("pretty"));
-    return client.object(Query.of("/networks", name).with("verbose", verbose).toString());
+    return client.object(RequestTarget.of("/networks", name).with("verbose", verbose).toString());
   }
 
   private static String pretty(JsonObject network) {
@@ -122,7 +122,8 @@ public final class NetworkCommands {
       CommandContext context, Arguments arguments, EngineClient client, String name)
       throws IOException {
     Set<Integer> ignored = arguments.is("force") ? Set.of(404) : Set.of();
-    ApiException.unless(ignored, () -> client.delete(Query.of("/networks", name).toString()))
+    ApiException.unless(
+            ignored, () -> client.delete(RequestTarget.of("/networks", name).toString()))
         .ifPresent(_ -> context.println(name));
   }
 

@@ -2,7 +2,7 @@ package dev.skein.cli.command.node;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.service.ServiceUpdate;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.task.NodeLookup;
@@ -73,7 +73,9 @@ public final class NodeCommands {
             (context, arguments, client) -> {
               String name = arguments.argument(0);
               client.post(
-                  Query.of("/skein/v1/nodes", NodeLookup.id(client, name)).path("/lead").toString(),
+                  RequestTarget.of("/skein/v1/nodes", NodeLookup.id(client, name))
+                      .path("/lead")
+                      .toString(),
                   null);
               context.println("Node " + name + " leads the swarm.");
               return ExitCode.SUCCESS;
@@ -88,7 +90,8 @@ public final class NodeCommands {
       JsonObject node,
       JsonObject spec)
       throws IOException {
-    Query query = Query.of("/nodes", Json.text(node, "ID")).path("/update").version(node);
+    RequestTarget query =
+        RequestTarget.of("/nodes", Json.text(node, "ID")).path("/update").version(node);
     ServiceUpdate.postAfterPreview(context, arguments, client, query, spec);
   }
 

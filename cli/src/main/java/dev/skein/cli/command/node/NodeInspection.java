@@ -3,7 +3,7 @@ package dev.skein.cli.command.node;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.command.task.NodeLookup;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
@@ -36,15 +36,15 @@ final class NodeInspection {
     sheet.line("Hostname", Json.text(node, "Description.Hostname"));
     sheet.line("Joined at", Json.text(node, "CreatedAt"));
     sheet.heading("Status");
-    sheet.inner("State", Human.capital(Json.text(node, "Status.State")));
+    sheet.inner("State", HumanUnits.capital(Json.text(node, "Status.State")));
     sheet.innerIf("Message", Json.text(node, "Status.Message"));
-    sheet.inner("Availability", Human.capital(Json.text(node, "Spec.Availability")));
+    sheet.inner("Availability", HumanUnits.capital(Json.text(node, "Spec.Availability")));
     sheet.innerIf("Draining Since", Json.text(node, "DrainStartedAt"));
     sheet.inner("Address", Json.text(node, "Status.Addr"));
     if (Json.at(node, "ManagerStatus") != null) {
       sheet.heading("Manager Status");
       sheet.inner("Address", Json.text(node, "ManagerStatus.Addr"));
-      sheet.inner("Raft Status", Human.capital(Json.text(node, "ManagerStatus.Reachability")));
+      sheet.inner("Raft Status", HumanUnits.capital(Json.text(node, "ManagerStatus.Reachability")));
       sheet.inner("Leader", Json.flag(node, "ManagerStatus.Leader") ? "Yes" : "No");
     }
     sheet.section("Manager Status");
@@ -54,7 +54,8 @@ final class NodeInspection {
     sheet.inner("Architecture", Json.text(node, "Description.Platform.Architecture"));
     sheet.heading("Resources");
     sheet.inner("CPUs", Quantity.cpus(Json.number(node, "Description.Resources.NanoCPUs", 0)));
-    sheet.inner("Memory", Human.bytes(Json.number(node, "Description.Resources.MemoryBytes", 0)));
+    sheet.inner(
+        "Memory", HumanUnits.bytes(Json.number(node, "Description.Resources.MemoryBytes", 0)));
     for (JsonElement resource : Json.array(node, "Description.Resources.GenericResources")) {
       sheet.innerIf(
           Json.text(resource, "NamedResourceSpec.Kind"),

@@ -4,7 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -45,8 +45,8 @@ final class NodeListing {
         .field("ID", node -> Json.text(node, "ID"))
         .field("Self", "", node -> Json.text(node, "ID").equals(Json.text(info, "Swarm.NodeID")))
         .field("Hostname", node -> Json.text(node, "Description.Hostname"))
-        .field("Status", node -> Human.capital(Json.text(node, "Status.State")))
-        .field("Availability", node -> Human.capital(Json.text(node, "Spec.Availability")))
+        .field("Status", node -> HumanUnits.capital(Json.text(node, "Status.State")))
+        .field("Availability", node -> HumanUnits.capital(Json.text(node, "Spec.Availability")))
         .field("ManagerStatus", "MANAGER STATUS", NodeListing::managerStatus)
         .field(
             "EngineVersion",
@@ -63,7 +63,7 @@ final class NodeListing {
     }
     return Json.flag(node, "ManagerStatus.Leader")
         ? "Leader"
-        : Human.capital(Json.text(node, "ManagerStatus.Reachability"));
+        : HumanUnits.capital(Json.text(node, "ManagerStatus.Reachability"));
   }
 
   private static String tlsStatus(JsonElement node, JsonObject info) {

@@ -6,7 +6,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.FailureException;
@@ -66,7 +66,7 @@ public final class FileFlags {
       for (FileOption option : added) {
         references.add(reference(noun, option, client));
       }
-      Json.set(spec, CONTAINER + Human.capital(noun) + "s", references);
+      Json.set(spec, CONTAINER + HumanUnits.capital(noun) + "s", references);
     }
   }
 
@@ -81,8 +81,8 @@ public final class FileFlags {
     }
     JsonObject reference = new JsonObject();
     reference.add("File", option.toJson());
-    reference.addProperty(Human.capital(noun) + "ID", Json.text(found, "ID"));
-    reference.addProperty(Human.capital(noun) + "Name", name);
+    reference.addProperty(HumanUnits.capital(noun) + "ID", Json.text(found, "ID"));
+    reference.addProperty(HumanUnits.capital(noun) + "Name", name);
     return reference;
   }
 
@@ -93,7 +93,7 @@ public final class FileFlags {
 
   static void show(JsonObject spec, PrettyFields sheet) {
     for (String noun : NOUNS) {
-      sheet.section(Human.capital(noun) + "s");
+      sheet.section(HumanUnits.capital(noun) + "s");
       for (JsonElement reference : references(spec, noun)) {
         sheet.inner("Target", Json.text(reference, "File.Name"));
         sheet.inner(" Source", name(reference, noun));
@@ -102,10 +102,10 @@ public final class FileFlags {
   }
 
   private static JsonArray references(JsonObject spec, String noun) {
-    return Json.array(spec, CONTAINER + Human.capital(noun) + "s");
+    return Json.array(spec, CONTAINER + HumanUnits.capital(noun) + "s");
   }
 
   private static String name(JsonElement reference, String noun) {
-    return Json.text(reference, Human.capital(noun) + "Name");
+    return Json.text(reference, HumanUnits.capital(noun) + "Name");
   }
 }

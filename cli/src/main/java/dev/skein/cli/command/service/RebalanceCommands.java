@@ -3,7 +3,7 @@ package dev.skein.cli.command.service;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.capacity.ConsolidateByUsage;
 import dev.skein.cli.format.Csv;
 import dev.skein.cli.format.Json;
@@ -51,8 +51,8 @@ public final class RebalanceCommands {
         .examples("skein service rebalance --dry-run web", "skein service rebalance web")
         .calls(
             (context, arguments, client) -> {
-              Query query =
-                  Query.of("/skein/v1/services", arguments.argument(0)).path("/rebalance");
+              RequestTarget query =
+                  RequestTarget.of("/skein/v1/services", arguments.argument(0)).path("/rebalance");
               return run(context, arguments, client, query, arguments.is("dry-run"));
             });
   }
@@ -76,7 +76,7 @@ public final class RebalanceCommands {
         .calls(
             (context, arguments, client) -> {
               if (!arguments.is("stop")) {
-                Query query = Query.of("/skein/v1/swarm/rebalance");
+                RequestTarget query = RequestTarget.of("/skein/v1/swarm/rebalance");
                 return run(context, arguments, client, query, arguments.is("dry-run"));
               }
               return stop(context, arguments, client);
@@ -126,13 +126,17 @@ public final class RebalanceCommands {
                 return ClientAction.needing("plans by usage", ConsolidateByUsage::run)
                     .run(context, arguments, client);
               }
-              Query query = Query.of("/skein/v1/swarm/consolidate");
+              RequestTarget query = RequestTarget.of("/skein/v1/swarm/consolidate");
               return run(context, arguments, client, query, !arguments.is("apply"));
             });
   }
 
   private static int run(
-      CommandContext context, Arguments arguments, EngineClient client, Query query, boolean dryRun)
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      RequestTarget query,
+      boolean dryRun)
       throws IOException {
     query.withAny("maxMoves", arguments.get("max-moves", Long.class));
     query.withSwitch("dryRun", dryRun).withSwitch("moveVolumes", arguments.is("move-volumes"));

@@ -2,7 +2,7 @@ package dev.skein.cli.command.service;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
@@ -43,11 +43,11 @@ final class ScheduleFlags {
     if (Json.at(service, "Spec.Schedule") == null) {
       return null;
     }
-    Instant next = Human.instant(Json.text(service, "JobStatus.NextExecution"));
+    Instant next = HumanUnits.instant(Json.text(service, "JobStatus.NextExecution"));
     if (next == null) {
       return "suspended";
     }
-    return next.isAfter(now) ? "next in " + Human.words(now, next) : "next now";
+    return next.isAfter(now) ? "next in " + HumanUnits.words(now, next) : "next now";
   }
 
   /// Adds a schedule's details to `sheet`.

@@ -2,7 +2,7 @@ package dev.skein.cli.command.service;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.task.StatsCommands;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
@@ -46,7 +46,7 @@ public final class ServiceCommands {
   /// A service by id or name; fails with a clear message if there is none.
   static JsonObject require(EngineClient client, String reference) throws IOException {
     return client
-        .find(Query.of("/services", reference).toString())
+        .find(RequestTarget.of("/services", reference).toString())
         .orElseThrow(() -> new FailureException("no such service: " + reference));
   }
 

@@ -3,7 +3,7 @@ package dev.skein.cli.command.service;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -34,7 +34,7 @@ final class ServiceExplain {
 
   private static JsonObject fetch(EngineClient client, Arguments arguments, String name)
       throws IOException {
-    return client.object(Query.of("/skein/v1/services", name).path("/explain").toString());
+    return client.object(RequestTarget.of("/skein/v1/services", name).path("/explain").toString());
   }
 
   private static String words(JsonObject explanation) {

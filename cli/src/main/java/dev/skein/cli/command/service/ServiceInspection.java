@@ -2,8 +2,8 @@ package dev.skein.cli.command.service;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -34,7 +34,8 @@ final class ServiceInspection {
   private static JsonObject fetch(EngineClient client, Arguments arguments, String name)
       throws IOException {
     boolean readable = arguments.is("pretty");
-    Query query = Query.of("/services", name).with("insertDefaults", Boolean.toString(readable));
+    RequestTarget query =
+        RequestTarget.of("/services", name).with("insertDefaults", Boolean.toString(readable));
     JsonObject service = client.object(query.toString());
     return readable ? NetworkFlags.named(service, client) : service;
   }
@@ -81,7 +82,7 @@ final class ServiceInspection {
 
   private static void mode(JsonObject service, PrettyFields sheet) {
     JsonObject mode = Json.object(service, "Spec.Mode");
-    sheet.line("Service Mode", Human.capital(ServiceListing.mode(mode)));
+    sheet.line("Service Mode", HumanUnits.capital(ServiceListing.mode(mode)));
     sheet.innerIf("Replicas", Json.text(mode, "Replicated.Replicas"));
     sheet.innerIf("Stopped", Json.text(service, "Stopped"));
     sheet.innerIf("Max Concurrent", Json.text(mode, "ReplicatedJob.MaxConcurrent"));

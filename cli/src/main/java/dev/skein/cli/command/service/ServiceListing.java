@@ -3,9 +3,9 @@ package dev.skein.cli.command.service;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.task.TaskCells;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -43,10 +43,10 @@ public final class ServiceListing {
       EngineClient client,
       Map<String, List<String>> filters)
       throws IOException {
-    Query query = Query.of("/services").with("status", "true").filters(filters);
+    RequestTarget query = RequestTarget.of("/services").with("status", "true").filters(filters);
     Listing<JsonElement> listing =
         new Listing<JsonElement>("ID")
-            .column("ID", service -> Human.id(Json.text(service, "ID"), arguments.is("quiet")))
+            .column("ID", service -> HumanUnits.id(Json.text(service, "ID"), arguments.is("quiet")))
             .column("Name", service -> Json.text(service, "Spec.Name"))
             .column("Mode", service -> modeAndNextRun(service, context.now()))
             .column("Replicas", ServiceListing::replicas)

@@ -3,8 +3,8 @@ package dev.skein.cli.command.service;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -99,7 +99,7 @@ public final class ServiceLogs {
     boolean write(LogFrames.Frame frame) throws IOException;
   }
 
-  private static void copy(EngineClient client, Query query, Sink sink) throws IOException {
+  private static void copy(EngineClient client, RequestTarget query, Sink sink) throws IOException {
     try (client) {
       LogFrames frames = new LogFrames(client.stream(query.toString()).body());
       LogFrames.Frame frame = frames.next();
@@ -131,7 +131,7 @@ public final class ServiceLogs {
         };
     for (String path : paths) {
       EngineClient client = context.client();
-      Query query = query(context, arguments, path);
+      RequestTarget query = query(context, arguments, path);
       Runnable follow =
           () -> {
             try {
@@ -159,7 +159,7 @@ public final class ServiceLogs {
   /// The path of the service, or else of the task, that a user names.
   private static String path(EngineClient client, String reference) throws IOException {
     for (String kind : List.of("/services", "/tasks")) {
-      Optional<JsonObject> found = client.find(Query.of(kind, reference).toString());
+      Optional<JsonObject> found = client.find(RequestTarget.of(kind, reference).toString());
       if (found.isPresent()) {
         return kind + "/" + Json.text(found.get(), "ID");
       }
@@ -167,8 +167,8 @@ public final class ServiceLogs {
     throw new FailureException("no such task or service: " + reference);
   }
 
-  private static Query query(CommandContext context, Arguments arguments, String path) {
-    Query query = Query.of(path).path("/logs").with("stdout", 1).with("stderr", 1);
+  private static RequestTarget query(CommandContext context, Arguments arguments, String path) {
+    RequestTarget query = RequestTarget.of(path).path("/logs").with("stdout", 1).with("stderr", 1);
     query.withSwitch("follow", arguments.is("follow"));
     Filters.time(context, arguments, "since", query);
     query.withSwitch("timestamps", arguments.is("timestamps"));
@@ -271,7 +271,7 @@ public final class ServiceLogs {
       }
       StringBuilder label = new StringBuilder(name);
       if (!arguments.is("no-task-ids")) {
-        label.append('.').append(Human.id(taskId, arguments.is("no-trunc")));
+        label.append('.').append(HumanUnits.id(taskId, arguments.is("no-trunc")));
       }
       label.append('@').append(nodeName(swarm.getOrDefault("node.id", "")));
       width = Math.max(width, label.length());
@@ -280,7 +280,7 @@ public final class ServiceLogs {
 
     private String nodeName(String id) throws IOException {
       if (arguments.is("no-resolve")) {
-        return Human.id(id, arguments.is("no-trunc"));
+        return HumanUnits.id(id, arguments.is("no-trunc"));
       }
       if (!nodes.containsKey(id)) {
         nodes.putAll(client.names("/nodes", "Description.Hostname"));
@@ -290,7 +290,7 @@ public final class ServiceLogs {
         nodes.putIfAbsent(id, "");
       }
       String name = nodes.getOrDefault(id, "");
-      return name.isEmpty() ? Human.shortId(id) : name;
+      return name.isEmpty() ? HumanUnits.shortId(id) : name;
     }
 
     private static String unescape(String value) {

@@ -3,7 +3,7 @@ package dev.skein.cli.command.service;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command;
@@ -67,7 +67,8 @@ final class ServiceRollback {
         if (rollback) {
           ServiceUpdate.post(context, client, service, Json.make(service, "Spec"), true);
         } else {
-          Query query = Query.of("/skein/v1/services", Json.text(service, "ID")).path("/promote");
+          RequestTarget query =
+              RequestTarget.of("/skein/v1/services", Json.text(service, "ID")).path("/promote");
           context.warnOf(client.post(query.version(service).toString(), new JsonObject()));
         }
         return service;

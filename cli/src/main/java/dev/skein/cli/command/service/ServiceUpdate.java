@@ -5,7 +5,7 @@ import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -98,15 +98,15 @@ public final class ServiceUpdate {
       JsonObject spec,
       boolean rollback)
       throws IOException {
-    Query query = query(service);
+    RequestTarget query = query(service);
     if (rollback) {
       query.with("rollback", "previous");
     }
     context.warnOf(client.post(query.toString(), spec));
   }
 
-  private static Query query(JsonObject service) {
-    return Query.of("/services", Json.text(service, "ID")).path("/update").version(service);
+  private static RequestTarget query(JsonObject service) {
+    return RequestTarget.of("/services", Json.text(service, "ID")).path("/update").version(service);
   }
 
   /// Applies the options to the spec.
@@ -138,7 +138,7 @@ public final class ServiceUpdate {
       CommandContext context,
       Arguments arguments,
       EngineClient client,
-      Query update,
+      RequestTarget update,
       JsonObject spec)
       throws IOException {
     List<String> told = List.of();

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.service;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
@@ -57,7 +57,7 @@ public final class StopStartCommands {
                   var code = ExitCode.SUCCESS;
                   for (var name : arguments.positional()) {
                     var target =
-                        Query.of("/skein/v1/services", ForEachArgument.requireName(name))
+                        RequestTarget.of("/skein/v1/services", ForEachArgument.requireName(name))
                             .path("/" + verb);
                     code = Math.max(code, follow(context, arguments, client, target, request));
                     if (code == ExitCode.UNKNOWN) {
@@ -84,7 +84,7 @@ public final class StopStartCommands {
       CommandContext context,
       Arguments arguments,
       EngineClient client,
-      Query target,
+      RequestTarget target,
       StopStartRequest first)
       throws IOException {
     long timeout = arguments.number("timeout", TIMEOUT_NANOS);

@@ -2,7 +2,7 @@ package dev.skein.cli.command.service;
 
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
@@ -52,7 +52,7 @@ final class VolumeBackupFlags {
   }
 
   private static String field(String period) {
-    return "Keep" + Human.capital(period);
+    return "Keep" + HumanUnits.capital(period);
   }
 
   /// Applies the options to a service's spec.

@@ -2,7 +2,7 @@ package dev.skein.cli.command.stack;
 
 import com.google.gson.JsonArray;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -46,7 +46,7 @@ final class ChangePrinter {
           answer.getChangesList().stream().mapToLong(StackChange::getReplacedCount).sum();
       context.println(
           "%s would be replaced."
-              .formatted(replaced == 0 ? "No task" : Human.count(replaced, "task")));
+              .formatted(replaced == 0 ? "No task" : HumanUnits.count(replaced, "task")));
     }
     return arguments.is("exit-code") && answer.getChangesCount() > 0
         ? ExitCode.FAILURE
@@ -84,7 +84,7 @@ final class ChangePrinter {
       lines.add(
           "    replaces %s: %s%s"
               .formatted(
-                  Human.count(change.getReplacedCount(), "task"),
+                  HumanUnits.count(change.getReplacedCount(), "task"),
                   String.join(", ", change.getReplacedTasksList()),
                   change.getReplacedCount() > change.getReplacedTasksCount() ? ", …" : ""));
     }

@@ -2,7 +2,7 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeOptions;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -62,7 +62,8 @@ final class ComposeFlags {
     shown(errors).forEach(context::printError);
     context.err().flush();
     if (!errors.isEmpty()) {
-      throw new FailureException("The project has " + Human.count(errors.size(), "error") + ".");
+      throw new FailureException(
+          "The project has " + HumanUnits.count(errors.size(), "error") + ".");
     }
   }
 

@@ -2,8 +2,8 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -194,7 +194,7 @@ final class DeploymentProgress {
     }
     var lines = new LinkedHashMap<String, String>();
     for (var service : status.getServicesList()) {
-      var state = Human.word(service.getState());
+      var state = HumanUnits.word(service.getState());
       var count =
           service.getWantedTasks() == 0
               ? ""
@@ -240,7 +240,7 @@ final class DeploymentProgress {
   }
 
   private void printLog(String task) throws IOException {
-    var query = Query.of("/tasks", task).path("/logs").with("stdout", 1).with("stderr", 1);
+    var query = RequestTarget.of("/tasks", task).path("/logs").with("stdout", 1).with("stderr", 1);
     var text = new ByteArrayOutputStream();
     try (var own = context.client()) {
       var frames = new LogFrames(own.stream(query.with("tail", LOG_LINES).toString()).body());
@@ -249,10 +249,10 @@ final class DeploymentProgress {
       }
     }
     if (text.size() > 0) {
-      context.printError("The last lines of task " + Human.shortId(task) + ":");
+      context.printError("The last lines of task " + HumanUnits.shortId(task) + ":");
       text.toString(StandardCharsets.UTF_8)
           .lines()
-          .forEach(line -> context.printError("  | " + Human.ellipsis(line, 1000)));
+          .forEach(line -> context.printError("  | " + HumanUnits.ellipsis(line, 1000)));
     }
   }
 

@@ -10,7 +10,7 @@ import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.read.ComposeFiles;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -126,7 +126,7 @@ final class StackDeploy {
     binds.announce(published);
     var begun = send(client, published);
     if (begun.getChangesList().stream().anyMatch(StackDeploy::mayAddMounts)) {
-      problems.notes().forEach(note -> context.printError(Human.capital(note) + "."));
+      problems.notes().forEach(note -> context.printError(HumanUnits.capital(note) + "."));
     }
     var code = DeploymentProgress.follow(context, arguments, stack, begun);
     var services =

@@ -3,7 +3,7 @@ package dev.skein.cli.command.stack;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.compose.export.StackExporter;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -43,7 +43,8 @@ final class StackExport {
   private static int run(CommandContext context, Arguments arguments) throws IOException {
     var stack = arguments.name(0);
     try (var client = client(context, arguments.text("from", ""))) {
-      var services = client.list(Query.of("/services").filter("label", StackLookup.label(stack)));
+      var services =
+          client.list(RequestTarget.of("/services").filter("label", StackLookup.label(stack)));
       if (services.isEmpty()) {
         throw new FailureException("nothing found in stack: " + stack);
       }

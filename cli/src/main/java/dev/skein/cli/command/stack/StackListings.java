@@ -3,7 +3,7 @@ package dev.skein.cli.command.stack;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.service.ServiceListing;
 import dev.skein.cli.command.task.TaskListing;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -42,7 +42,9 @@ final class StackListings {
             .column(
                 "Updated",
                 stack ->
-                    stack.hasUpdatedAt() ? Human.ago(stack.getUpdatedAt(), context.now()) : "");
+                    stack.hasUpdatedAt()
+                        ? HumanUnits.ago(stack.getUpdatedAt(), context.now())
+                        : "");
     return Filters.print(context, arguments, listing.addAll(list.getStacksList()).sortBy("Name"));
   }
 

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
@@ -41,8 +41,8 @@ final class StackLookup {
     return project.name();
   }
 
-  static Query query(String stack, String operation) {
-    return Query.of(PATH, stack).path("/" + operation);
+  static RequestTarget query(String stack, String operation) {
+    return RequestTarget.of(PATH, stack).path("/" + operation);
   }
 
   /// The value of a `label` filter for a stack's objects.
@@ -51,7 +51,7 @@ final class StackLookup {
   }
 
   static List<Service> services(EngineClient client, String stack) throws IOException {
-    var target = Query.of("/services").filter("label", label(stack));
+    var target = RequestTarget.of("/services").filter("label", label(stack));
     return client.list(target, Service.getDefaultInstance());
   }
 
@@ -61,7 +61,7 @@ final class StackLookup {
   static Map<String, String> requireServices(EngineClient client, String stack) throws IOException {
     var ids = new TreeMap<String, String>();
     client
-        .names(Query.of("/services").filter("label", label(stack)), "Spec.Name")
+        .names(RequestTarget.of("/services").filter("label", label(stack)), "Spec.Name")
         .forEach((id, name) -> ids.put(name, id));
     if (ids.isEmpty()) {
       throw new FailureException("nothing found in stack: " + stack);

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -44,7 +44,7 @@ final class StackRemoval {
             stack -> {
               context.warnOf(
                   StackLookup.call(
-                      () -> client.delete(Query.of(StackLookup.PATH, stack).toString())));
+                      () -> client.delete(RequestTarget.of(StackLookup.PATH, stack).toString())));
               context.announce(UserText.oneLine(stack));
               removed.add(stack);
             });
@@ -61,7 +61,7 @@ final class StackRemoval {
   private static boolean hasLiveTasks(EngineClient client, String stack) throws IOException {
     var states = new HashSet<TaskState>();
     client.each(
-        Query.of("/tasks").filter("label", StackLookup.label(stack)),
+        RequestTarget.of("/tasks").filter("label", StackLookup.label(stack)),
         Task.getDefaultInstance(),
         task -> states.add(task.getStatus().getState()));
     return !states.stream().allMatch(TaskStates::isTerminal);

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -35,7 +35,7 @@ final class StackRevisions {
     var listing =
         new Listing<RevisionSummary>("Revision")
             .column("Revision", RevisionSummary::getRevision)
-            .column("Created", each -> Human.ago(each.getCreatedAt(), context.now()))
+            .column("Created", each -> HumanUnits.ago(each.getCreatedAt(), context.now()))
             .field("CreatedAt", each -> Times.instant(each.getCreatedAt()).toString())
             .column("User", RevisionSummary::getUser)
             .column("State", each -> state(each.getState()))
@@ -46,7 +46,7 @@ final class StackRevisions {
 
   /// Empty for a stack that only Docker's client has deployed.
   static String state(DeploymentState state) {
-    return state == DeploymentState.DEPLOYMENT_STATE_UNSPECIFIED ? "" : Human.word(state);
+    return state == DeploymentState.DEPLOYMENT_STATE_UNSPECIFIED ? "" : HumanUnits.word(state);
   }
 
   static Leaf rollback() {

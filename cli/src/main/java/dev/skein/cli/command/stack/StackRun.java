@@ -2,7 +2,7 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.task.ExecCommand;
 import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.compose.model.Diagnostics;
@@ -211,7 +211,7 @@ final class StackRun {
   /// @return carries the streams, and tells whether they were complete
   private Callable<Boolean> attach(EngineClient connection, boolean tty) throws IOException {
     var input = hasInput(arguments);
-    var create = Query.of("/skein/v1/runs", run.getId()).path("/attach");
+    var create = RequestTarget.of("/skein/v1/runs", run.getId()).path("/attach");
     create.with("tty", Boolean.toString(tty)).with("stdin", Boolean.toString(input));
     var exec = "/exec/" + client.post(create, null, CreatedExec.getDefaultInstance()).getId();
     var streams = connection.duplex(exec + "/start");

@@ -5,7 +5,7 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.route.RoutingFlags;
 import dev.skein.cli.command.service.RebalanceCommands;
 import dev.skein.cli.format.Json;
@@ -268,12 +268,13 @@ public final class SwarmCommands {
     return ExitCode.SUCCESS;
   }
 
-  static void change(EngineClient client, Consumer<Query> ask, Consumer<JsonObject> editSpec)
+  static void change(
+      EngineClient client, Consumer<RequestTarget> ask, Consumer<JsonObject> editSpec)
       throws IOException {
     client.change(
         () -> {
           JsonObject swarm = client.object("/swarm");
-          Query query = Query.of("/swarm/update").version(swarm);
+          RequestTarget query = RequestTarget.of("/swarm/update").version(swarm);
           ask.accept(query);
           JsonObject spec = Json.object(swarm, "Spec");
           editSpec.accept(spec);

@@ -5,10 +5,10 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.command.volume.LostVolumeRestore;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -70,7 +70,9 @@ final class SwarmRecovery {
   }
 
   int backUp(String repository) throws IOException {
-    follow(Query.of("/skein/v1/repositories", repository).path("/swarm-backup").toString(), null);
+    follow(
+        RequestTarget.of("/skein/v1/repositories", repository).path("/swarm-backup").toString(),
+        null);
     context.println(
         "Saved the state and the images as snapshot %.8s, which no retention removes."
             .formatted(last.getSnapshotId()));
@@ -132,7 +134,8 @@ final class SwarmRecovery {
         request,
         line -> {
           last = TypedClient.read(line, BackupProgress.getDefaultInstance());
-          lines.show(last.hasActivity() ? Map.of("", Human.capital(last.getActivity())) : Map.of());
+          lines.show(
+              last.hasActivity() ? Map.of("", HumanUnits.capital(last.getActivity())) : Map.of());
           if (last.hasContents()) {
             contents = last.getContents();
             describe();
@@ -156,7 +159,7 @@ final class SwarmRecovery {
                 state.getNodes()));
     context.printOneLine(
         "  Images: as old as the state; %d with %s"
-            .formatted(contents.getImages(), Human.bytes(contents.getImageBytes())));
+            .formatted(contents.getImages(), HumanUnits.bytes(contents.getImageBytes())));
     for (var volume : contents.getVolumesList()) {
       context.printOneLine(
           "  Volume %s of %s: %s; consistency: %s"
@@ -178,7 +181,7 @@ final class SwarmRecovery {
   private String age(Timestamp at) {
     var time = Times.instant(at);
     return "%s old (%s)"
-        .formatted(Human.words(time, context.now()), time.truncatedTo(ChronoUnit.SECONDS));
+        .formatted(HumanUnits.words(time, context.now()), time.truncatedTo(ChronoUnit.SECONDS));
   }
 
   private Map<String, String> unready(String self) throws IOException {
@@ -191,7 +194,7 @@ final class SwarmRecovery {
   private Map<String, String> unsettled() throws IOException {
     var waiting = new LinkedHashMap<String, String>();
     for (var id : client.names("/services", "Spec.Name").keySet()) {
-      var target = Query.of("/skein/v1/services", id).path("/explain").toString();
+      var target = RequestTarget.of("/skein/v1/services", id).path("/explain").toString();
       var answer = client.get(target, ExplainServiceResponse.getDefaultInstance());
       if (!answer.getAsDesired()) {
         var why =

@@ -3,9 +3,9 @@ package dev.skein.cli.command.system;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.UnreachableException;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -62,7 +62,7 @@ public final class EventsCommand {
         format == null || format.isEmpty() || format.equals("json")
             ? null
             : Template.parse(Listing.unescape(format), false);
-    Query query = Query.of("/events");
+    RequestTarget query = RequestTarget.of("/events");
     Filters.time(context, arguments, "since", query);
     Filters.time(context, arguments, "until", query);
     query.withAny("afterIndex", arguments.get("after-index", Long.class));
@@ -97,7 +97,7 @@ public final class EventsCommand {
     JsonObject named = event.getAsJsonObject();
     for (String name : List.of("time", "timeNano", "scope")) {
       if (named.has(name)) {
-        named.add(Human.capital(name), named.get(name));
+        named.add(HumanUnits.capital(name), named.get(name));
       }
     }
     return named;

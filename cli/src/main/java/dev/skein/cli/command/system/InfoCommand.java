@@ -3,7 +3,7 @@ package dev.skein.cli.command.system;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.swarm.BackupFlags;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -49,7 +49,7 @@ public final class InfoCommand {
     sheet.lineIf("CPUs", Json.text(info, "NCPU"));
     long memory = Json.number(info, "MemTotal", 0);
     if (memory > 0) {
-      sheet.line("Total Memory", Human.bytes(memory));
+      sheet.line("Total Memory", HumanUnits.bytes(memory));
     }
     sheet.lineIf(
         "Runtimes", String.join(", ", new TreeSet<>(Json.object(info, "Runtimes").keySet())));

@@ -1,4 +1,4 @@
-/// `skein info`, `version`, `events`, `audit` and `system`.
+/// `skein info`, `version`, `events` and `system`.
 @NullMarked
 package dev.skein.cli.command.system;
 

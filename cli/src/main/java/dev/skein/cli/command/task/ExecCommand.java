@@ -4,7 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -133,7 +133,7 @@ public final class ExecCommand {
     String exec;
     try (EngineClient client = context.client();
         Terminal _ = raw ? Terminal.raw() : null) {
-      String create = Query.of("/skein/v1/services", target).path("/exec").toString();
+      String create = RequestTarget.of("/skein/v1/services", target).path("/exec").toString();
       exec = "/exec/" + Json.text(client.post(create, config), "Id");
       EngineClient.Duplex streams = client.duplex(exec + "/start");
       if (input != null) {
@@ -221,7 +221,10 @@ public final class ExecCommand {
         List<Integer> size = Terminal.size();
         if (!size.isEmpty() && !size.equals(known)) {
           client.post(
-              Query.of(exec + "/resize").with("h", size.get(0)).with("w", size.get(1)).toString(),
+              RequestTarget.of(exec + "/resize")
+                  .with("h", size.get(0))
+                  .with("w", size.get(1))
+                  .toString(),
               null);
           known = size;
         }

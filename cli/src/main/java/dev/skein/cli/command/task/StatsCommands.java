@@ -1,8 +1,8 @@
 package dev.skein.cli.command.task;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
@@ -58,7 +58,7 @@ public final class StatsCommands {
 
   private static List<Listing<?>> ofService(EngineClient client, List<String> names)
       throws IOException {
-    StatsResponse answer = ask(client, Query.of("/skein/v1/services", names.getFirst()));
+    StatsResponse answer = ask(client, RequestTarget.of("/skein/v1/services", names.getFirst()));
     return List.of(tasks().addAll(answer.getTasksList()), services(answer));
   }
 
@@ -73,15 +73,15 @@ public final class StatsCommands {
   /// The tasks of these services, or else of all nodes.
   private static List<Listing<?>> ofTasks(EngineClient client, List<String> services)
       throws IOException {
-    List<Query> sources = new ArrayList<>();
-    services.forEach(service -> sources.add(Query.of("/skein/v1/services", service)));
+    List<RequestTarget> sources = new ArrayList<>();
+    services.forEach(service -> sources.add(RequestTarget.of("/skein/v1/services", service)));
     if (services.isEmpty()) {
       for (String id : client.names("/nodes", "ID").keySet()) {
-        sources.add(Query.of("/skein/v1/nodes", id));
+        sources.add(RequestTarget.of("/skein/v1/nodes", id));
       }
     }
     Listing<TaskSample> tasks = tasks();
-    for (Query source : sources) {
+    for (RequestTarget source : sources) {
       tasks.addAll(ask(client, source).getTasksList());
     }
     return List.of(tasks);
@@ -99,10 +99,10 @@ public final class StatsCommands {
   private static List<Listing<?>> ofNode(EngineClient client, List<String> names)
       throws IOException {
     if (names.isEmpty()) {
-      return List.of(nodes(ask(client, Query.of("/skein/v1"))));
+      return List.of(nodes(ask(client, RequestTarget.of("/skein/v1"))));
     }
     String id = NodeLookup.id(client, names.getFirst());
-    StatsResponse answer = ask(client, Query.of("/skein/v1/nodes", id));
+    StatsResponse answer = ask(client, RequestTarget.of("/skein/v1/nodes", id));
     return List.of(nodes(answer), tasks().addAll(answer.getTasksList()));
   }
 
@@ -115,11 +115,11 @@ public final class StatsCommands {
 
   private static List<Listing<?>> ofCluster(EngineClient client, List<String> none)
       throws IOException {
-    StatsResponse answer = ask(client, Query.of("/skein/v1"));
+    StatsResponse answer = ask(client, RequestTarget.of("/skein/v1"));
     return List.of(nodes(answer), services(answer));
   }
 
-  private static StatsResponse ask(EngineClient client, Query of) throws IOException {
+  private static StatsResponse ask(EngineClient client, RequestTarget of) throws IOException {
     return client.get(of.path("/stats"), StatsResponse.getDefaultInstance());
   }
 
@@ -207,7 +207,7 @@ public final class StatsCommands {
         .column("Name", "SERVICE", ServiceSample::getName)
         .column("Tasks", ServiceSample::getRunningTasks)
         .column("CPUs", service -> decimal(service.getNanoCpus() / NANOS_PER_CPU))
-        .column("Memory", service -> Human.bytes(service.getMemoryBytes()))
+        .column("Memory", service -> HumanUnits.bytes(service.getMemoryBytes()))
         .column("Connections", ofMesh(traffic -> Long.toString(traffic.getOpen())))
         .column(
             "ConnectionRate",
@@ -238,7 +238,7 @@ public final class StatsCommands {
   }
 
   private static String pair(long bytes, long otherBytes) {
-    return Human.bytes(bytes) + " / " + Human.bytes(otherBytes);
+    return HumanUnits.bytes(bytes) + " / " + HumanUnits.bytes(otherBytes);
   }
 
   private static String decimal(double value) {

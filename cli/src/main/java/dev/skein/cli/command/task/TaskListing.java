@@ -4,8 +4,8 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.format.NaturalOrder;
@@ -67,7 +67,7 @@ public final class TaskListing {
     // Keep only the rows: a service may have 100,000 tasks.
     List<Row> rows = new ArrayList<>();
     client.each(
-        Query.of("/tasks").filters(filters).toString(),
+        RequestTarget.of("/tasks").filters(filters).toString(),
         task -> rows.add(Row.of(task, listing.row(task))));
     rows.sort(TaskListing::compare);
     String format = arguments.text("format");
@@ -90,7 +90,7 @@ public final class TaskListing {
   /// @param fields the listing's fields
   private record Row(String name, Instant created, JsonObject fields) {
     static Row of(JsonElement task, JsonObject fields) {
-      Instant created = Human.instant(Json.text(task, "CreatedAt"));
+      Instant created = HumanUnits.instant(Json.text(task, "CreatedAt"));
       return new Row(Json.text(fields, "Name"), created == null ? Instant.EPOCH : created, fields);
     }
   }
@@ -106,14 +106,16 @@ public final class TaskListing {
 
   private Listing<JsonElement> listing(Map<String, String> services, Map<String, String> nodes) {
     return new Listing<JsonElement>(TABLE, "ID")
-        .field("ID", task -> Human.id(Json.text(task, "ID"), full))
+        .field("ID", task -> HumanUnits.id(Json.text(task, "ID"), full))
         .field("Name", task -> name(task, services))
         .field("Image", task -> TaskCells.image(Json.object(task, "Spec"), full))
         .field(
             "Node",
             task -> nodes.getOrDefault(Json.text(task, "NodeID"), Json.text(task, "NodeID")))
         .field(
-            "DesiredState", "DESIRED STATE", task -> Human.capital(Json.text(task, "DesiredState")))
+            "DesiredState",
+            "DESIRED STATE",
+            task -> HumanUnits.capital(Json.text(task, "DesiredState")))
         .field("CurrentState", "CURRENT STATE", this::currentState)
         .field("Error", this::error)
         .field("Ports", TaskListing::hostPorts)
@@ -137,17 +139,17 @@ public final class TaskListing {
 
   /// The state with its age, or with how far the pull of the image is.
   private String currentState(JsonElement task) {
-    String state = Human.capital(Json.text(task, "Status.State"));
+    String state = HumanUnits.capital(Json.text(task, "Status.State"));
     String message = Json.text(task, "Status.Message");
     if (state.equals("Preparing") && message.endsWith("%")) {
       return state + " " + message;
     }
-    Instant frozenUntil = Human.instant(Json.text(task, "FrozenUntil"));
+    Instant frozenUntil = HumanUnits.instant(Json.text(task, "FrozenUntil"));
     if (state.equals("Running") && frozenUntil != null && context.now().isBefore(frozenUntil)) {
       return "Frozen for a backup";
     }
-    Instant since = Human.instant(Json.text(task, "Status.Timestamp"));
-    return since == null ? state : state + " " + Human.ago(since, context.now());
+    Instant since = HumanUnits.instant(Json.text(task, "Status.Timestamp"));
+    return since == null ? state : state + " " + HumanUnits.ago(since, context.now());
   }
 
   private String error(JsonElement task) {
@@ -155,7 +157,7 @@ public final class TaskListing {
     if (error.isEmpty()) {
       return "";
     }
-    return "\"" + (full ? error : Human.ellipsis(error, ERROR_WIDTH)) + "\"";
+    return "\"" + (full ? error : HumanUnits.ellipsis(error, ERROR_WIDTH)) + "\"";
   }
 
   private static String hostPorts(JsonElement task) {

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.vm;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.volume.JobProgress;
 import dev.skein.cli.command.volume.JobText;
 import dev.skein.cli.command.volume.MoveCommands;
@@ -54,7 +54,7 @@ public final class MigrateCommand {
             .setCold(arguments.is("cold"))
             .setDryRun(arguments.is("dry-run"));
     arguments.all("rate", Long.class).forEach(request::setBytesPerSecond);
-    var task = Query.of("/skein/v1/tasks", arguments.name(0));
+    var task = RequestTarget.of("/skein/v1/tasks", arguments.name(0));
     var begun = VolumeBackupCommands.post(client, task.path("/migrate"), request.build());
     if (!request.getDryRun() && !begun.hasReplacement()) {
       return JobProgress.follow(context, arguments, begun);
@@ -80,7 +80,7 @@ public final class MigrateCommand {
       return ExitCode.SUCCESS;
     }
 
-    var target = Query.of("/tasks", begun.getTaskId()).toString();
+    var target = RequestTarget.of("/tasks", begun.getTaskId()).toString();
     var poller =
         Poller.armed(context, WAIT_NANOS, () -> client.get(target, Task.getDefaultInstance()));
     var isInterrupted = context.interrupts().await(WAIT_NANOS);

@@ -1,8 +1,8 @@
 package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -44,7 +44,7 @@ final class ClusterVolumeListing {
             .column("Name", "VOLUME NAME", ClusterVolume::getName)
             .column("Node", ClusterVolume::getNode)
             .field("NodeID", "NODE ID", ClusterVolume::getNodeId)
-            .column("Size", each -> each.getBytes() < 0 ? "" : Human.bytes(each.getBytes()))
+            .column("Size", each -> each.getBytes() < 0 ? "" : HumanUnits.bytes(each.getBytes()))
             .field("Bytes", ClusterVolume::getBytes)
             .column("Replicas", "REPLICA", each -> String.join(",", each.getReplicasList()))
             .column("LastBackup", "LAST BACKUP", each -> lastBackup(each, context))
@@ -69,13 +69,13 @@ final class ClusterVolumeListing {
 
   /// The volumes and old copies of a node, or of all nodes for the empty name.
   static ClusterVolumeList list(EngineClient client, String node) throws IOException {
-    var target = Query.of("/skein/v1/volumes").with("node", node).toString();
+    var target = RequestTarget.of("/skein/v1/volumes").with("node", node).toString();
     return client.get(target, ClusterVolumeList.getDefaultInstance());
   }
 
   private static String lastBackup(ClusterVolume volume, CommandContext context) {
     if (volume.hasLastBackup()) {
-      return Human.ago(volume.getLastBackup(), context.now());
+      return HumanUnits.ago(volume.getLastBackup(), context.now());
     }
     return volume.hasRetired() ? "" : "none";
   }

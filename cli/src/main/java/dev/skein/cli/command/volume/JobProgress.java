@@ -1,8 +1,8 @@
 package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -81,7 +81,7 @@ public final class JobProgress {
         context.printError(
             ("The %1$s continues. To follow it: skein volume jobs %2$s."
                     + " To cancel it: skein volume cancel %2$s")
-                .formatted(JobText.title(left), Human.shortId(left.getJob().getId())));
+                .formatted(JobText.title(left), HumanUnits.shortId(left.getJob().getId())));
       }
       progress.client.close();
     }
@@ -90,7 +90,7 @@ public final class JobProgress {
   /// The status at the job's end, when its tasks run again; null after `^C`.
   private @Nullable VolumeJobStatus await(VolumeJobStatus begun) throws IOException {
     var lines = new LiveLines(context);
-    var target = Query.of("/skein/v1/volume-jobs", begun.getJob().getId()).toString();
+    var target = RequestTarget.of("/skein/v1/volume-jobs", begun.getJob().getId()).toString();
     var poller =
         new Poller<>(
             context,

@@ -1,6 +1,6 @@
 package dev.skein.cli.command.volume;
 
-import dev.skein.cli.format.Human;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.model.Times;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.RetiredVolume;
@@ -39,7 +39,7 @@ public final class JobText {
 
   /// As `move of data`.
   static String title(VolumeJobStatus status) {
-    return Human.word(status.getJob().getType()) + " of " + volumes(status);
+    return HumanUnits.word(status.getJob().getType()) + " of " + volumes(status);
   }
 
   /// What the job does or waits for.
@@ -50,7 +50,7 @@ public final class JobText {
         switch (status.getJob().getPhase()) {
           case VOLUME_JOB_PHASE_STOPPING -> "stopping the tasks";
           case VOLUME_JOB_PHASE_DONE -> migrates(status) ? "cleaning up" : "starting the tasks";
-          default -> Human.word(status.getJob().getPhase());
+          default -> HumanUnits.word(status.getJob().getPhase());
         };
     if (told.startsWith(phase)) {
       return told;
@@ -63,14 +63,16 @@ public final class JobText {
     var done = status.getProgress().getBytesDone();
     var total = status.getProgress().getBytesTotal();
     if (total == 0 || done > total) {
-      return done == 0 ? "" : ", " + Human.bytes(done);
+      return done == 0 ? "" : ", " + HumanUnits.bytes(done);
     }
-    return ", %s of %s (%d%%)".formatted(Human.bytes(done), Human.bytes(total), done * 100 / total);
+    return ", %s of %s (%d%%)"
+        .formatted(HumanUnits.bytes(done), HumanUnits.bytes(total), done * 100 / total);
   }
 
   /// As `data (2GiB) from w1 to w2`.
   public static String move(VolumeJobStatus status) {
-    var size = migrates(status) ? "" : " (%s)".formatted(Human.bytes(status.getJob().getBytes()));
+    var size =
+        migrates(status) ? "" : " (%s)".formatted(HumanUnits.bytes(status.getJob().getBytes()));
     return "%s%s from %s to %s"
         .formatted(volumes(status), size, status.getSource(), status.getTarget());
   }
@@ -97,13 +99,13 @@ public final class JobText {
                 status.getSource(),
                 job.getBackup().getRepository(),
                 id,
-                Human.word(snapshot.getConsistency()))
+                HumanUnits.word(snapshot.getConsistency()))
         : "Restored %s on %s from snapshot %s, which is %s old."
             .formatted(
                 restored(job, snapshot),
                 status.getTarget(),
                 id,
-                Human.words(Times.instant(snapshot.getTime()), now));
+                HumanUnits.words(Times.instant(snapshot.getTime()), now));
   }
 
   /// What a restore makes of a snapshot, as `data` or `a/b.jpg in data`.

@@ -1,7 +1,7 @@
 package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -47,7 +47,7 @@ public final class LostVolumeRestore {
       var request = RestoreVolumeRequest.newBuilder().setLostNode(node).setRepository(repository);
       jobs.mergeFrom(
           VolumeBackupCommands.post(
-              client, Query.of("/skein/v1/volumes/restore"), request.build()));
+              client, RequestTarget.of("/skein/v1/volumes/restore"), request.build()));
     }
     var code = JobProgress.follow(context, arguments, jobs.build());
     jobs.getProblemsList().forEach(context::printError);

@@ -4,8 +4,8 @@ import static dev.skein.cli.command.volume.VolumeBackupCommands.ofNewDaemon;
 import static dev.skein.cli.command.volume.VolumeBackupCommands.post;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -80,7 +80,8 @@ public final class MoveCommands {
     arguments.all("rate", Long.class).forEach(request::setBytesPerSecond);
     arguments.copyDuration("keep-old", request::setKeepOld);
     var name = arguments.name(0);
-    var begun = post(client, Query.of("/skein/v1/volumes", name).path("/move"), request.build());
+    var begun =
+        post(client, RequestTarget.of("/skein/v1/volumes", name).path("/move"), request.build());
     if (!request.getDryRun()) {
       return JobProgress.follow(context, arguments, begun);
     }
@@ -105,8 +106,8 @@ public final class MoveCommands {
     var follows = !arguments.positional().isEmpty() && !arguments.has("format");
     var target =
         arguments.positional().isEmpty()
-            ? Query.of(JOBS_ROUTE)
-            : Query.of(JOBS_ROUTE, arguments.name(0));
+            ? RequestTarget.of(JOBS_ROUTE)
+            : RequestTarget.of(JOBS_ROUTE, arguments.name(0));
     var found = client.get(target, VolumeJobList.getDefaultInstance());
     if (follows) {
       return JobProgress.follow(context, arguments, found);
@@ -114,13 +115,13 @@ public final class MoveCommands {
     var full = arguments.is("no-trunc");
     var listing =
         new Listing<VolumeJobStatus>("ID")
-            .column("ID", each -> Human.id(each.getJob().getId(), full))
-            .column("Type", each -> Human.word(each.getJob().getType()))
+            .column("ID", each -> HumanUnits.id(each.getJob().getId(), full))
+            .column("Type", each -> HumanUnits.word(each.getJob().getType()))
             .column("Volumes", each -> JobText.volumes(each).replace(", ", ","))
             .column("From", VolumeJobStatus::getSource)
             .column("To", VolumeJobStatus::getTarget)
-            .column("Phase", each -> Human.word(each.getJob().getPhase()))
-            .column("Started", each -> Human.ago(each.getJob().getCreatedAt(), context.now()))
+            .column("Phase", each -> HumanUnits.word(each.getJob().getPhase()))
+            .column("Started", each -> HumanUnits.ago(each.getJob().getCreatedAt(), context.now()))
             .column("Message", MoveCommands::message);
     return Filters.print(context, arguments, listing.addAll(found.getJobsList()));
   }
@@ -141,7 +142,7 @@ public final class MoveCommands {
         .calls(
             ForEachArgument.calling(
                 (context, _, client, job) -> {
-                  var _ = post(client, Query.of(JOBS_ROUTE, job).path("/cancel"), null);
+                  var _ = post(client, RequestTarget.of(JOBS_ROUTE, job).path("/cancel"), null);
                   context.println(job);
                 }));
   }
@@ -187,9 +188,10 @@ public final class MoveCommands {
     return ExitCode.SUCCESS;
   }
 
-  private static Query address(ClusterVolume copy) {
-    var below = Query.of("/skein/v1/nodes", copy.getNodeId()).path("/retired-volumes").toString();
-    return Query.of(below, copy.getRetired().getId());
+  private static RequestTarget address(ClusterVolume copy) {
+    var below =
+        RequestTarget.of("/skein/v1/nodes", copy.getNodeId()).path("/retired-volumes").toString();
+    return RequestTarget.of(below, copy.getRetired().getId());
   }
 
   private static ClusterVolume findCopy(

@@ -1,8 +1,8 @@
 package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -90,7 +90,7 @@ final class RepositoryCommands {
                       RepositoryWait.during(
                           context,
                           spec.getName(),
-                          () -> save(client, Query.of(PATH), spec, arguments)));
+                          () -> save(client, RequestTarget.of(PATH), spec, arguments)));
                 }));
   }
 
@@ -121,15 +121,17 @@ final class RepositoryCommands {
 
   private static SavedRepository replace(EngineClient client, String name, Arguments arguments)
       throws IOException {
-    var read = client.get(Query.of(PATH, name), Repository.getDefaultInstance());
+    var read = client.get(RequestTarget.of(PATH, name), Repository.getDefaultInstance());
     var target =
-        Query.of(PATH, read.getId()).path("/update").with("version", read.getVersion().getIndex());
+        RequestTarget.of(PATH, read.getId())
+            .path("/update")
+            .with("version", read.getVersion().getIndex());
     var spec = read.getSpec().toBuilder().setUrl(arguments.text("url", read.getSpec().getUrl()));
     return save(client, target, spec, arguments);
   }
 
   private static SavedRepository save(
-      EngineClient client, Query target, RepositorySpec.Builder spec, Arguments arguments)
+      EngineClient client, RequestTarget target, RepositorySpec.Builder spec, Arguments arguments)
       throws IOException {
     spec.setPasswordSecret(arguments.text("password-secret", spec.getPasswordSecret()))
         .setKeysSecret(arguments.text("keys-secret", spec.getKeysSecret()));
@@ -161,7 +163,7 @@ final class RepositoryCommands {
                 "checks of repositories",
                 (context, arguments, client) -> {
                   var name = arguments.name(0);
-                  var target = Query.of(PATH, name).path("/check").toString();
+                  var target = RequestTarget.of(PATH, name).path("/check").toString();
                   var error =
                       RepositoryWait.during(
                               context,
@@ -180,7 +182,9 @@ final class RepositoryCommands {
 
   private static String lastCheck(Repository repository, Instant now) {
     var result = repository.getCheckError().isEmpty() ? "ok, " : "failed, ";
-    return repository.hasCheckedAt() ? result + Human.ago(repository.getCheckedAt(), now) : "never";
+    return repository.hasCheckedAt()
+        ? result + HumanUnits.ago(repository.getCheckedAt(), now)
+        : "never";
   }
 
   private static Leaf ls() {

@@ -2,8 +2,8 @@ package dev.skein.cli.command.volume;
 
 import com.google.protobuf.Message;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
@@ -84,7 +84,9 @@ public final class VolumeBackupCommands {
     }
     var name = arguments.name(0);
     return JobProgress.follow(
-        context, arguments, post(client, Query.of(VOLUMES, name).path("/backup"), request.build()));
+        context,
+        arguments,
+        post(client, RequestTarget.of(VOLUMES, name).path("/backup"), request.build()));
   }
 
   static Leaf snapshots() {
@@ -100,7 +102,7 @@ public final class VolumeBackupCommands {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var target =
-        Query.of("/skein/v1/volume-snapshots")
+        RequestTarget.of("/skein/v1/volume-snapshots")
             .with("name", String.join("", arguments.positional()))
             .with("repository", arguments.text("repository", ""));
     var found =
@@ -114,7 +116,7 @@ public final class VolumeBackupCommands {
             .column("ID", each -> full ? each.getId() : "%.8s".formatted(each.getId()))
             .column("Volume", VolumeSnapshot::getVolume)
             .column("Time", each -> Instant.ofEpochSecond(each.getTime().getSeconds()).toString())
-            .field("Age", each -> Human.words(Times.instant(each.getTime()), context.now()))
+            .field("Age", each -> HumanUnits.words(Times.instant(each.getTime()), context.now()))
             .column("Replicas", each -> String.join(",", each.getReplicasList()))
             .column("Node", VolumeSnapshot::getNode)
             .column("Consistency", each -> BackupSettings.word(each.getConsistency()))
@@ -198,7 +200,7 @@ public final class VolumeBackupCommands {
             .setOverwrite(arguments.is("overwrite"));
     var isDry = arguments.is("dry-run");
     var asks = request.getName().isEmpty() && context.terminal() && !arguments.is("force");
-    var target = Query.of(VOLUMES + "/restore");
+    var target = RequestTarget.of(VOLUMES + "/restore");
     request.setDryRun(isDry || asks);
     var jobs =
         RepositoryWait.during(
@@ -243,13 +245,13 @@ public final class VolumeBackupCommands {
                   status.getTarget(),
                   snapshot.getId(),
                   time.truncatedTo(ChronoUnit.SECONDS),
-                  Human.words(time, context.now()),
+                  HumanUnits.words(time, context.now()),
                   BackupSettings.word(snapshot.getConsistency())));
     }
   }
 
-  public static VolumeJobList post(EngineClient client, Query target, @Nullable Message request)
-      throws IOException {
+  public static VolumeJobList post(
+      EngineClient client, RequestTarget target, @Nullable Message request) throws IOException {
     return client.post(target, request, VolumeJobList.getDefaultInstance());
   }
 

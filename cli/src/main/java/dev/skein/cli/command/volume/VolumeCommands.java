@@ -3,8 +3,8 @@ package dev.skein.cli.command.volume;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Human;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -146,8 +146,9 @@ public final class VolumeCommands {
   private static void remove(
       CommandContext context, Arguments arguments, EngineClient client, String name)
       throws IOException {
-    Query query =
-        Query.of("/volumes", name).withSwitch("ignoreServices", arguments.is("ignore-services"));
+    RequestTarget query =
+        RequestTarget.of("/volumes", name)
+            .withSwitch("ignoreServices", arguments.is("ignore-services"));
     client.delete(query.withSwitch("force", arguments.is("force")).toString());
     context.println(name);
   }
@@ -180,14 +181,15 @@ public final class VolumeCommands {
             + " volumes that no container or service needs, with their data.")) {
       return ExitCode.SUCCESS;
     }
-    JsonElement pruned = client.post(Query.of("/volumes/prune").filters(filters).toString(), null);
+    JsonElement pruned =
+        client.post(RequestTarget.of("/volumes/prune").filters(filters).toString(), null);
     if (!Json.array(pruned, "VolumesDeleted").isEmpty()) {
       context.println("Deleted Volumes:");
       Json.texts(pruned, "VolumesDeleted").forEach(context::println);
       context.out().println();
     }
     context.println(
-        "Total reclaimed space: " + Human.bytes(Json.number(pruned, "SpaceReclaimed", 0)));
+        "Total reclaimed space: " + HumanUnits.bytes(Json.number(pruned, "SpaceReclaimed", 0)));
     return ExitCode.SUCCESS;
   }
 }

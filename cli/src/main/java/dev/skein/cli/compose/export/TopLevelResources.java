@@ -5,7 +5,7 @@ import static dev.skein.cli.compose.convert.ConvertedStack.STACK_LABEL;
 
 import com.google.protobuf.ByteString;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.model.Cidr;
@@ -119,7 +119,7 @@ final class TopLevelResources {
 
   /// An object of the API by its id or name.
   UnreadFields fetch(String path, String id) throws IOException {
-    return fetch(Query.of(path, id).toString());
+    return fetch(RequestTarget.of(path, id).toString());
   }
 
   private UnreadFields fetch(String target) throws IOException {
@@ -261,7 +261,8 @@ final class TopLevelResources {
     for (var section : List.of(networks, secrets, configs)) {
       var unused = new TreeSet<String>();
       for (var each :
-          client.list(Query.of("/" + section.title).filter("label", STACK_LABEL + "=" + stack))) {
+          client.list(
+              RequestTarget.of("/" + section.title).filter("label", STACK_LABEL + "=" + stack))) {
         var object = new UnreadFields(each.getAsJsonObject());
         unused.add((section == networks ? object : object.at("Spec")).text("Name"));
       }

@@ -1,4 +1,4 @@
-/// Operations on users and tokens.
+/// The endpoints of users, tokens and the audit log.
 @NullMarked
 package dev.skein.api.endpoint.access;
 

@@ -1,4 +1,4 @@
-/// The routes of this node's containers and volumes.
+/// The endpoints of this node's containers.
 @NullMarked
 package dev.skein.api.endpoint.container;
 

@@ -1,4 +1,5 @@
-/// The operations of the page: summaries of the cluster, and changes that need no whole spec.
+/// The endpoints of the dashboard: login links, summaries, the lab, and changes that need no whole
+/// spec.
 @NullMarked
 package dev.skein.api.endpoint.dashboard;
 

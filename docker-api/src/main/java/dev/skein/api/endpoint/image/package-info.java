@@ -1,4 +1,4 @@
-/// The routes of this node's images, and of registries.
+/// The endpoints of images and registries.
 @NullMarked
 package dev.skein.api.endpoint.image;
 

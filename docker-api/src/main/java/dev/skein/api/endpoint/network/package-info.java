@@ -1,4 +1,4 @@
-/// The routes of networks.
+/// The endpoints of networks.
 @NullMarked
 package dev.skein.api.endpoint.network;
 

@@ -1,4 +1,4 @@
-/// The routes of services, their tasks, configs and secrets.
+/// The endpoints of services, tasks, configs and secrets.
 @NullMarked
 package dev.skein.api.endpoint.service;
 

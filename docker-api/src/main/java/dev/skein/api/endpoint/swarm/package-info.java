@@ -1,4 +1,4 @@
-/// The routes of the swarm and its nodes.
+/// The endpoints of the swarm and its nodes.
 @NullMarked
 package dev.skein.api.endpoint.swarm;
 

@@ -1,4 +1,4 @@
-/// The routes that describe the daemon: information, events, metrics and the audit log.
+/// The endpoints that describe the daemon: information, events and metrics.
 @NullMarked
 package dev.skein.api.endpoint.system;
 

@@ -1,4 +1,4 @@
-/// What a caller may see of the state, and copies of objects without their secrets.
+/// Decides what a caller may read, and copies objects without their secrets.
 @NullMarked
 package dev.skein.manager.access.read;
 

@@ -1,4 +1,4 @@
-/// What a deployer may change. Pure functions of the state and the principal.
+/// Decides what a deployer may change, by pure functions of the state and the principal.
 @NullMarked
 package dev.skein.manager.access.write;
 

@@ -1,5 +1,4 @@
-/// Plans a consolidation by measured usage or by reservations: which nodes can be emptied, and why
-/// the others stay.
+/// Plans a consolidation, which says which nodes can be emptied and why the others stay.
 @NullMarked
 package dev.skein.manager.capacity.pack;
 

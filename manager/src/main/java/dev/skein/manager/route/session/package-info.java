@@ -1,4 +1,4 @@
-/// What nodes are told for routes besides the mesh's table: settings, keys and password files.
+/// Sends nodes the settings, keys and password files of routes.
 @NullMarked
 package dev.skein.manager.route.session;
 

@@ -1,4 +1,4 @@
-/// Checks every change that a user asks for, and turns it into a change set.
+/// Validates the specs of services, and calls the other features' rules for their parts of a spec.
 @NullMarked
 package dev.skein.manager.service.admission;
 

@@ -1,4 +1,4 @@
-/// What follows from the state alone, for planners, admission, queries and sessions alike.
+/// Pure queries about services, slots, jobs and updates, for all other packages.
 @NullMarked
 package dev.skein.manager.service.state;
 

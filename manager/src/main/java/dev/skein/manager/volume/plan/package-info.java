@@ -1,4 +1,4 @@
-/// Begins the moves, backups and restores of volumes, and takes them through their phases.
+/// Records the claims of volumes, begins their jobs, and takes the jobs through their phases.
 @NullMarked
 package dev.skein.manager.volume.plan;
 

@@ -1,4 +1,4 @@
-/// What users ask of the leader about the volumes of all nodes.
+/// The control API that lists the volumes of all nodes, and begins moves and migrations.
 @NullMarked
 package dev.skein.manager.volume.service;
 

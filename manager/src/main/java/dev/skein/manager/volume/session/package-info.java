@@ -1,4 +1,4 @@
-/// The leader's questions to nodes about their volumes.
+/// Sends nodes the orders and queries about their volumes, and takes their reports.
 @NullMarked
 package dev.skein.manager.volume.session;
 

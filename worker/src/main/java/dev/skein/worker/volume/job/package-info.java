@@ -1,8 +1,6 @@
-/// A node's part in moves, backups and restores of volumes, and its answers about them.
-///
-/// `VolumeJobExecutor` passes the leader's orders to `VolumeJobScheduler`, which runs a
-/// `VolumeJobStateMachine` for each job. The state machine starts the `Step`s of the job's phase,
-/// and `VolumeStepExecutor` performs them.
+/// Does a node's part in moves, backups, restores and migrations, and answers the leader's queries
+/// about volumes. `VolumeJobScheduler` and `VolumeJobStateMachine` decide, and `VolumeJobExecutor`
+/// performs their effects.
 @NullMarked
 package dev.skein.worker.volume.job;
 

@@ -1,4 +1,4 @@
-/// The node's volumes: their store, their first content, and their API.
+/// The directories of the node's volumes, with their first content, their old copies and their API.
 @NullMarked
 package dev.skein.worker.volume.store;
 

@@ -1,0 +1,157 @@
+package dev.skein.bench.swarm;
+
+import com.google.gson.JsonParser;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.dev.DevCluster;
+import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.framework.Interrupts;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.net.Namespace;
+import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.Programs;
+import dev.skein.model.RealTime;
+import dev.skein.worker.sandbox.Sandbox;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
+
+/// A swarm whose nodes each have their own network namespace and containerd. Skein's and Docker's
+/// differ only in the launcher: all else goes through Docker's API.
+@RealTime
+final class SwarmUnderTest implements AutoCloseable {
+  /// Docker's default; Skein's own is shorter.
+  private static final String SPEC = "{\"Dispatcher\": {\"HeartbeatPeriod\": 5000000000}}";
+
+  private final Path launcher;
+  private final DevCluster cluster;
+  private final Sandbox sandbox;
+
+  /// @param launcher the `skein` script, or `bench/dockerd`
+  SwarmUnderTest(Path launcher) throws IOException {
+    this.launcher = launcher;
+    var root = Files.createTempDirectory(Path.of("/var/tmp"), "swarm");
+    cluster = new DevCluster(root, launcher.toString(), System::nanoTime, Interrupts.NONE);
+    sandbox = Sandbox.create(root.resolve("sandbox"));
+    Runtime.getRuntime().addShutdownHook(new Thread(this::closeOnExit));
+  }
+
+  private boolean isDocker() {
+    return launcher.endsWith("dockerd");
+  }
+
+  /// Starts the nodes, and pulls the image on each.
+  void start(int managers, int workers) throws IOException {
+    cluster.up(
+        managers, workers, true, JsonParser.parseString(SPEC).getAsJsonObject(), this::prepare);
+    for (var node : nodes()) {
+      pull(node, sandbox.image());
+    }
+  }
+
+  private Map<String, String> prepare(DevNode node) throws IOException {
+    // The machine's own disk takes the place of the node's small, slow one.
+    Isolation.unmount(node);
+    Programs.output("mount", "--bind", node.data().toString(), node.data().toString());
+    var variables = sandbox.add(node.name(), node.inside());
+    if (isDocker()) {
+      // It starts a containerd by itself.
+      sandbox.containerd(node.name()).server().kill();
+    }
+    return variables;
+  }
+
+  /// The manager first. [DevNode#inside] runs a program in a node's network.
+  List<DevNode> nodes() throws IOException {
+    return cluster.nodes();
+  }
+
+  /// The command prefix that runs a program on the nodes' switch, outside the swarm.
+  List<String> outside() {
+    return Isolation.inside(Isolation.of(cluster.root()).hub());
+  }
+
+  /// The network of the nodes' switch.
+  Namespace hub() {
+    return new Namespace(Isolation.of(cluster.root()).file());
+  }
+
+  Sandbox sandbox() {
+    return sandbox;
+  }
+
+  /// Pulls an image as `docker pull` does.
+  static void pull(DevNode node, String image) throws IOException {
+    try (var client = node.client()) {
+      var answer =
+          client.stream(
+              "POST", RequestTarget.of("/images/create").with("fromImage", image).toString());
+      var said = new String(answer.body().readAllBytes(), StandardCharsets.UTF_8);
+      if (!said.contains("Downloaded newer image")) {
+        throw new IOException(node.name() + " did not pull " + image + ": " + said);
+      }
+    }
+  }
+
+  /// The process of a node's daemon.
+  ProcessHandle daemon(DevNode node) throws IOException {
+    var launched = node.process().orElseThrow();
+    return Stream.concat(Stream.of(launched), launched.descendants())
+        .filter(process -> process.info().command().orElse("").matches(".*/(java|dockerd)"))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  /// The memory of a node's daemons, without shims.
+  ///
+  /// @param programs a regular expression for their names
+  long bytes(DevNode node, String programs, ToLongFunction<MemoryUse> measure) throws IOException {
+    var launched = node.process().orElseThrow();
+    var processes = new ArrayList<>(launched.descendants().toList());
+    processes.add(launched);
+    sandbox.containerd(node.name()).server().process().ifPresent(processes::add);
+    var bytes = 0L;
+    for (var process : processes) {
+      if (process.info().command().orElse("").matches(".*/(" + programs + ")")) {
+        bytes += measure.applyAsLong(new MemoryUse(process.pid()));
+      }
+    }
+    return bytes;
+  }
+
+  /// Cuts a node's link and kills it, so that nobody hears of its end.
+  static void powerOff(DevNode node) throws IOException {
+    Programs.output(node.inside("ip", "link", "set", "eth0", "down"));
+    node.signalAll("KILL");
+  }
+
+  @Override
+  public synchronized void close() throws IOException {
+    if (Files.exists(cluster.root())) {
+      try {
+        cluster.down();
+      } finally {
+        Sandbox.remove(sandbox.directory());
+      }
+      FileTree.delete(cluster.root());
+      if (isDocker()) {
+        Programs.output(launcher.toString(), "tidy");
+      }
+    }
+  }
+
+  private void closeOnExit() {
+    try {
+      close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

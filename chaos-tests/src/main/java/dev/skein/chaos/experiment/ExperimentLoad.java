@@ -1,0 +1,73 @@
+package dev.skein.chaos.experiment;
+
+import dev.skein.chaos.history.History;
+import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.workload.Workload;
+import dev.skein.chaos.workload.WorkloadSettings;
+import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.format.Json;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.LongSupplier;
+
+/// The load on a cluster during an experiment: clients whose operations are recorded, and services
+/// with tasks.
+record ExperimentLoad(WorkloadSettings settings, History history, Workload workload)
+    implements AutoCloseable {
+
+  private static final int ANSWER_SECONDS = 3;
+
+  /// Creates the services and starts the clients, after removing the remains of an aborted run.
+  static ExperimentLoad start(
+      Cluster cluster, Experiment experiment, History history, LongSupplier nanoTime)
+      throws IOException {
+    removeAll(cluster);
+    var plan = experiment.workload();
+    for (var i = 1; i <= plan.services(); i++) {
+      cluster.create(
+          ProcessService.sleeping(services(cluster) + i, plan.replicas())
+              .label(Cluster.LABEL, "service")
+              .restartDelay(Duration.ofMillis(500))
+              .spec());
+    }
+    var settings =
+        new WorkloadSettings(
+            experiment.seed(),
+            plan.clients(),
+            plan.keys(),
+            cluster.prefix() + "object-",
+            ANSWER_SECONDS,
+            Duration.ofSeconds(1).multipliedBy(plan.clients()).dividedBy(plan.ratePerSecond()));
+    var workload = Workload.start(settings, cluster.entries(), history, nanoTime);
+    return new ExperimentLoad(settings, history, workload);
+  }
+
+  /// The name prefix of the services with tasks.
+  static String services(Cluster cluster) {
+    return cluster.prefix() + "service-";
+  }
+
+  /// Removes all services of experiments that have this cluster's prefix.
+  static void removeAll(Cluster cluster) throws IOException {
+    for (var service : cluster.experimentServices(cluster.prefix())) {
+      cluster.remove(Json.text(service, "ID"));
+    }
+  }
+
+  /// Latencies of the acknowledged writes since a time, in nanoseconds, ascending.
+  List<Long> writesSince(long nanos) {
+    return history.operations().stream()
+        .filter(Operation::isAcknowledgedChange)
+        .filter(operation -> operation.invokedNanos() - nanos >= 0)
+        .map(operation -> operation.returnedNanos() - operation.invokedNanos())
+        .sorted()
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    workload.close();
+  }
+}

@@ -1,0 +1,41 @@
+package dev.skein.cli.daemon;
+
+import dev.skein.cli.framework.Interrupts;
+import dev.skein.host.process.Subprocess;
+import dev.skein.node.Daemon;
+import java.io.IOException;
+import java.time.Duration;
+
+/// Tells a shutdown of the machine from a stop of the daemon alone. Both send SIGTERM, so systemd
+/// is asked, which works with any unit.
+final class HostShutdown {
+
+  private static final Duration ANSWER_LIMIT = Duration.ofSeconds(20);
+
+  private HostShutdown() {}
+
+  /// Call this after the signal. Stops the daemon's tasks if the machine shuts down.
+  static void stopTasksIfDue(Daemon daemon, Interrupts interrupts) throws IOException {
+    // Each step has its own time limit.
+    interrupts.arm(Long.MAX_VALUE);
+    try {
+      if (isUnderWay()) {
+        daemon.stopTasks();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      interrupts.arm();
+    }
+  }
+
+  private static boolean isUnderWay() throws InterruptedException {
+    try {
+      var process = new ProcessBuilder("systemctl", "is-system-running").start();
+      var result = Subprocess.of(process).await(ANSWER_LIMIT);
+      return !result.timedOut() && result.firstLine("").equals("stopping");
+    } catch (IOException noSystemd) {
+      return false;
+    }
+  }
+}

@@ -1,0 +1,23 @@
+/// Volumes. A replica returns to the node of its claim (`VolumeLocator`). Without a claim,
+/// `UnclaimedVolumes` looks at other services' claims and at the volumes that the nodes list.
+///
+/// A move, a backup, a restore and a migration are each a `VolumeJob`, which covers a
+/// `VolumeGroup`.
+///
+/// 1. A user (`service`, `backup`) or a planner begins the job through `VolumeJobRules`. An
+///    unfinished job holds its volumes in the state's `Claims`, so no second job can be committed.
+/// 2. `VolumeFeed` sends each node the jobs in which the node has work. A node gets a repository's
+///    secrets only while it runs restic.
+/// 3. `VolumeReportWriter` commits the nodes' reports, and `VolumeJobPlanner` advances the phase.
+///    It stops the tasks, and `VolumeJobBlocks` keeps their successors waiting. Progress stays in
+///    the leader's memory.
+/// 4. The commit of SWITCHING changes the owner. A plan's changes may be committed one by one, so
+///    the planner runs before all planners that change tasks or claims. The claims follow only a
+///    stored SWITCHING, and DONE follows only stored claims.
+///
+/// The history of backups is their finished jobs (`BackupStates`). A restore reads the snapshots
+/// from the repository, because the state may be older than they are.
+@NullMarked
+package dev.skein.manager.volume;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,13 @@
+/// A node's volumes. `store` has their directories, and `job` does the node's part of moves,
+/// backups and restores.
+///
+/// 1. `VolumeJobExecutor` takes the leader's orders. `JobStep` lists the repeatable steps of each
+///    phase, and `VolumeJobStateMachine` decides which step runs and what is reported.
+/// 2. `VolumeStaging` seals, stages and retires volumes by renames. `copy` carries the data with
+///    rsync, over the port of `worker.transfer`, and `restic` writes and reads backups.
+/// 3. The source's seal is on its disk, where `VolumeGuard` reads it for each container. Only an
+///    order that shows the job as undone lifts the seal, and never the absence of an order.
+@NullMarked
+package dev.skein.worker.volume;
+
+import org.jspecify.annotations.NullMarked;

@@ -49,16 +49,15 @@ class ClientPathTest {
   private static final String PATH_USERS =
       """
       Arguments AuditCommand BackupFlags CommandContext CompletionCommand ConfigCommands
-      DevDemo EngineClient EventsCommand ExecCommand FileFlags
-      HealthFlags ImageCommands ImagePinning InfoCommand Json LoginStore MountOption
+      ContainerTypes DevDemo EngineClient EventsCommand ExecCommand FileFlags HealthFlags
+      ImageCommands ImagePinning InfoCommand Json ListEditor LoginStore MountOption
       NetworkCommands NetworkCreate NetworkDoctor NetworkFlags NodeCommands NodeInspection
-      NodeListing NodeLookup NodeRoles PrettyFields ProcessService
-      Query Rebalance ScheduleFlags ServiceAutoscale ServiceCommands ServiceCreate ServiceExplain
-      ServiceInspection ServiceListing ServiceLogs ServiceRollback ServiceScale ServiceSpecEdit
-      ServiceTasks ServiceUpdate SwarmBackup SwarmCa SwarmCommands SwarmLock TaskCells TaskListing
-      TemplateRuntime UnknownOutcomeException VersionCommand VolumeCommands
-      ContainerTypes ListEditor PlacementTypes PortFlags SecurityTypes ServiceOption SpecPart
-      ValueType VmFlags VmTypes
+      NodeListing NodeLookup NodeRoles PlacementTypes PortFlags PrettyFields ProcessService
+      RebalanceCommands RequestTarget ScheduleFlags SecurityTypes ServiceAutoscale ServiceCommands
+      ServiceCreate ServiceExplain ServiceInspection ServiceListing ServiceLogs ServiceOption
+      ServiceRollback ServiceScale ServiceSpecEdit ServiceTasks ServiceUpdate SpecPart SwarmBackup
+      SwarmCa SwarmCommands SwarmLock TaskCells TaskListing TemplateRuntime
+      UnknownOutcomeException ValueType VersionCommand VmFlags VmTypes VolumeCommands
       """;
 
   private static JavaClasses client() {
@@ -73,7 +72,8 @@ class ClientPathTest {
     assertThat(client).hasSizeGreaterThan(300);
     noClasses()
         .that()
-        .resideOutsideOfPackages("dev.skein.cli.compose..", "dev.skein.cli.image..")
+        .resideOutsideOfPackages(
+            "dev.skein.cli.compose..", "dev.skein.cli.image..", "dev.skein.cli.vm..")
         .should()
         .dependOnClassesThat(SHARED_WITH_DAEMON)
         .check(client);
@@ -87,7 +87,7 @@ class ClientPathTest {
                     "java.util.logging..",
                     "java.net.http..",
                     "dev.skein.api.http..",
-                    "dev.skein.api.route..",
+                    "dev.skein.api.endpoint..",
                     "dev.skein.manager..",
                     "dev.skein.worker..",
                     "dev.skein.state..",

@@ -15,31 +15,31 @@ import dev.skein.api.http.Request;
 @AnalyzeClasses(packages = "dev.skein.api", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
   private static final String SERVER = "dev.skein.api.http..";
-  private static final String ROUTES = "dev.skein.api.route..";
+  private static final String ENDPOINTS = "dev.skein.api.endpoint..";
   private static final String JSON = "dev.skein.api.json..";
 
   /// After a move of their classes, the rules about these packages would check little or nothing.
   @ArchTest
   static void theRulesSeeTheirPackages(JavaClasses classes) {
     assertThat(classes.that(resideInAPackage(SERVER))).hasSizeGreaterThan(20);
-    assertThat(classes.that(resideInAPackage(ROUTES))).hasSizeGreaterThan(50);
+    assertThat(classes.that(resideInAPackage(ENDPOINTS))).hasSizeGreaterThan(50);
     assertThat(classes.that(resideInAPackage(JSON))).hasSizeGreaterThan(5);
   }
 
   @ArchTest
-  static final ArchRule theServerKnowsNoRouteAndNoMessage =
+  static final ArchRule theServerKnowsNoEndpointAndNoMessage =
       noClasses()
           .that()
           .resideInAPackage(SERVER)
           .should()
           .dependOnClassesThat()
-          .resideInAnyPackage(ROUTES, JSON, "dev.skein.proto..");
+          .resideInAnyPackage(ENDPOINTS, JSON, "dev.skein.proto..");
 
   @ArchTest
-  static final ArchRule theRoutesKnowNoTransport =
+  static final ArchRule theEndpointsKnowNoTransport =
       noClasses()
           .that()
-          .resideInAnyPackage(ROUTES, JSON)
+          .resideInAnyPackage(ENDPOINTS, JSON)
           .should()
           .dependOnClassesThat()
           .resideInAPackage("io.netty..");
@@ -49,10 +49,10 @@ class ArchitectureTest {
       noClasses().should().dependOnClassesThat().resideInAPackage("dev.skein.manager..");
 
   @ArchTest
-  static final ArchRule theRoutesSeeOnlyWhatTheyDeclareOfARequest =
+  static final ArchRule theEndpointsSeeOnlyWhatTheyDeclareOfARequest =
       noClasses()
           .that()
-          .resideInAPackage(ROUTES)
+          .resideInAPackage(ENDPOINTS)
           .should()
           .dependOnClassesThat()
           .belongToAnyOf(Request.class);

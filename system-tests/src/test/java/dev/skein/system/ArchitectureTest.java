@@ -1,5 +1,8 @@
 package dev.skein.system;
 
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -42,6 +45,10 @@ class ArchitectureTest {
   /// These modules combine the others, and Maven refuses a circle among them.
   private static final Set<String> COMBINING = Set.of("node", "cli", "chaos");
 
+  private static final Set<String> FEATURES =
+      Set.of(
+          "service", "stack", "volume", "route", "image", "vm", "access", "capacity", "dashboard");
+
   /// A rule about a package that was moved, or that is not on the class path, would check nothing.
   @ArchTest
   static void theRulesSeeEveryModule(JavaClasses classes) {
@@ -69,6 +76,33 @@ class ArchitectureTest {
   @ArchTest
   static final ArchRule packagesFormNoCircle =
       slices().matching("dev.skein.(**)").should().beFreeOfCycles();
+
+  @ArchTest
+  static void simpleNamesAreUniqueInEachModule(JavaClasses classes) {
+    assertThat(
+            classes.stream()
+                .filter(type -> type.isTopLevelClass() && !type.getName().endsWith("package-info"))
+                .map(
+                    type -> type.getPackageName().split("\\.", -1)[2] + " " + type.getSimpleName()))
+        .doesNotHaveDuplicates();
+  }
+
+  @ArchTest
+  static void theSchedulerKnowsOnlyTheStateOfFeatures(JavaClasses classes) {
+    var scheduler = resideInAPackage("dev.skein.manager.plan.schedule..");
+    var features =
+        FEATURES.stream().map(noun -> "dev.skein.manager." + noun + "..").toArray(String[]::new);
+    assertThat(classes.that(scheduler)).hasSizeGreaterThan(20);
+    for (var feature : features) {
+      assertThat(classes.that(resideInAPackage(feature))).as(feature).hasSizeGreaterThan(5);
+    }
+    noClasses()
+        .that(scheduler)
+        .should()
+        .dependOnClassesThat(
+            resideInAnyPackage(features).and(resideOutsideOfPackage("dev.skein.manager.*.state")))
+        .check(classes);
+  }
 
   @ArchTest
   static final ArchRule onlyOnePackageKnowsRatis =

@@ -28,13 +28,16 @@ class SharedPlumbingTest {
   /// These classes stream a process's output, or supervise the process while it runs.
   private static final String PROCESS_SUPERVISORS =
       """
-      Conntrack FileSystemFreeze JoinedCommand LabExercises LocalCopy PrivateMount ProcessCommand
-      Receiver ResticProcess Scratch Sender SshChannel Tool Workspace
+      BuilderProgram Conntrack FileSystemFreeze ImportWorkspace JoinedCommand LabExercises
+      LocalCopy PrivateMount ProcessCommand ResticProcess RsyncReceiver RsyncSender SshChannel
+      Workspace
       """;
 
   /// These classes sync a channel through which they write or verify a file.
   private static final String CHANNEL_OWNERS =
-      "BackupDirectory BackupFile BlobStore FileContents LogInspection MachineChecks PinnedFile";
+      """
+      BackupDirectory BackupFile BlobStore FileContents HostChecks LogInspection PinnedFile
+      """;
 
   @ArchTest
   static void programsAreAwaitedThroughSubprocess(JavaClasses classes) {

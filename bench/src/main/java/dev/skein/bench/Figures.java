@@ -28,7 +28,7 @@ public final class Figures {
   }
 
   /// Prints the machine and its load: figures of a busy machine are worth less.
-  public static void machine() throws IOException {
+  public static void printHost() throws IOException {
     var model =
         Files.readAllLines(Path.of("/proc/cpuinfo")).stream()
             .filter(line -> line.startsWith("model name"))

@@ -11,12 +11,13 @@ import org.jspecify.annotations.Nullable;
 /// to wait longer for them than after a usual election.
 final class LeaderlessTimer {
 
-  /// Elections are much shorter. The pauses of the nodes' agents are still short until then.
+  /// Elections are much shorter than this. Until then, the agents' retry pauses are still short.
   static final Duration LONG = Duration.ofSeconds(5);
 
   private final InstantSource clock;
 
-  /// Null while there is a leader. A manager that has just started may have been off for years.
+  /// The start of the leaderless period, or null. A manager that just started may have been off for
+  /// years.
   private @Nullable Instant since = Instant.MIN;
 
   /// @param clock never jumps
@@ -24,14 +25,14 @@ final class LeaderlessTimer {
     this.clock = clock;
   }
 
-  /// There is no leader. An absence that goes on keeps its beginning.
+  /// Records that there is no leader. A leaderless period in progress keeps its start time.
   void begin() {
     if (since == null) {
       since = clock.instant();
     }
   }
 
-  /// There is a leader.
+  /// Records that there is a leader.
   void end() {
     since = null;
   }

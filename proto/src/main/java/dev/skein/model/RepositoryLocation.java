@@ -2,7 +2,7 @@ package dev.skein.model;
 
 import java.util.regex.Pattern;
 
-/// Where a restic repository is. Errors never quote the URL, which may hold a password by mistake.
+/// The location of a restic repository. Errors never quote the URL, which may hold a password.
 public sealed interface RepositoryLocation {
   /// A directory that every node has at the same path.
   record Directory() implements RepositoryLocation {}

@@ -20,7 +20,7 @@ public enum UsageMetric {
   /// Stands in a history where nothing was measured.
   public static final double GAP = -1;
 
-  /// The engine label of nodes that run on one machine, so that each reports the load of all.
+  /// The engine label of nodes that run on one host, so that each reports the load of all.
   public static final String SHARED_MACHINE_LABEL = "skein.shared-machine";
 
   private final String jsonName;

@@ -5,7 +5,7 @@ public sealed interface ChangeOutcome {
   /// All of its changes are in the state.
   record Accepted() implements ChangeOutcome {}
 
-  /// None of its changes are: it conflicts with the state. The proposer plans again.
+  /// The change set conflicts with the state, so nothing changes. The proposer plans again.
   record Conflict(String message) implements ChangeOutcome {}
 
   /// The shared instance.

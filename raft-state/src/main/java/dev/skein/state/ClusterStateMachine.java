@@ -41,7 +41,7 @@ public final class ClusterStateMachine implements ReplicatedStateMachine {
       requireNone(Features.objection(set.getFeatureLevel(), set));
       return set;
     } catch (InvalidProtocolBufferException malformed) {
-      // Skipping it would make this manager's state differ from the others'.
+      // Skipping the entry would make this manager's state differ from the others'.
       throw new IllegalStateException("log entry " + index + " is not a change set", malformed);
     }
   }

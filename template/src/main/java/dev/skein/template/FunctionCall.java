@@ -236,7 +236,7 @@ record FunctionCall(Evaluation run, List<JsonElement> arguments) {
 
   private int integer(int index) {
     require(isNumber(index), "wants a number, not " + text(index));
-    // Through a double, so that a larger number becomes the largest int instead of wrapping.
+    // A double makes a larger number the largest int, where a cast would wrap.
     return (int) argument(index).getAsDouble();
   }
 

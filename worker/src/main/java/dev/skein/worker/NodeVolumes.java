@@ -71,7 +71,7 @@ final class NodeVolumes implements AutoCloseable {
     var parts =
         new VolumeJobExecutor.Parts(
             config.nodeId(),
-            shelf(config, containers, runtimes.machines()::runs),
+            staging(config, containers, runtimes.machines()::runs),
             new RsyncCopier(transfers, config.directory()),
             migrator,
             new ResticBackups(
@@ -87,7 +87,7 @@ final class NodeVolumes implements AutoCloseable {
     watcher = new VolumeWatcher(containers);
   }
 
-  private static VolumeStaging shelf(
+  private static VolumeStaging staging(
       WorkerConfig config, ContainerRuntime containers, Predicate<String> machines)
       throws IOException {
     return new VolumeStaging(
@@ -101,7 +101,7 @@ final class NodeVolumes implements AutoCloseable {
   /// Deletes the expired and the incomplete copies of a node outside a swarm.
   static ExpiredCopySweeper sweepAlone(WorkerConfig config, ContainerRuntime containers)
       throws IOException {
-    var spares = shelf(config, containers, _ -> false).spares();
+    var spares = staging(config, containers, _ -> false).spares();
     var sweeper = new ExpiredCopySweeper(spares, config.clock(), _ -> true);
     sweeper.wake();
     return sweeper;

@@ -32,7 +32,7 @@ public final class AssignBench {
     var replicas = args.length > 0 ? Integer.parseInt(args[0]) : 10_000;
     var count = args.length > 1 ? Integer.parseInt(args[1]) : 1_000;
     var rounds = args.length > 2 ? Integer.parseInt(args[2]) : 3;
-    Figures.machine();
+    Figures.printHost();
     try (var cluster = LocalCluster.start(3, 0);
         var workers = SimulatedFleet.join(cluster, count)) {
 

@@ -26,7 +26,7 @@ public final class UpdateBench {
     var workers = args.length > 1 ? Integer.parseInt(args[1]) : 100;
     var parallelism = args.length > 2 ? Integer.parseInt(args[2]) : 100;
     var rounds = args.length > 3 ? Integer.parseInt(args[3]) : 5;
-    Figures.machine();
+    Figures.printHost();
     try (var cluster = LocalCluster.start(3, 0);
         var fleet = SimulatedFleet.join(cluster, workers);
         var client = cluster.leader().client()) {

@@ -35,7 +35,7 @@ public final class DashboardBench {
       throw new IllegalArgumentException("the parts are " + all);
     }
     var rounds = args.length > 1 ? Integer.parseInt(args[1]) : 9;
-    Figures.machine();
+    Figures.printHost();
     try (var cluster = LocalCluster.start(1, 0);
         var large = new LargeCluster(cluster)) {
       if (parts.contains("history")) {

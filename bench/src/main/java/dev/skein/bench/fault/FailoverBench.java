@@ -45,7 +45,7 @@ public final class FailoverBench {
   public static void main(String[] args) throws Exception {
     var leaders = args.length > 0 ? Integer.parseInt(args[0]) : 20;
     var nodes = args.length > 1 ? Integer.parseInt(args[1]) : 5;
-    Figures.machine();
+    Figures.printHost();
     var launchers = Stream.of(args).skip(2).toList();
     for (var launcher : launchers.isEmpty() ? List.of(LocalCluster.launcher()) : launchers) {
       Figures.print("program", launcher);

@@ -33,7 +33,7 @@ public final class ClientBench {
   public static void main(String[] args) throws Exception {
     var runs = args.length > 0 ? Integer.parseInt(args[0]) : 20;
     var launcher = args.length > 1 ? args[1] : LocalCluster.launcher();
-    Figures.machine();
+    Figures.printHost();
     try (var cluster = LocalCluster.start(1, 0);
         var client = cluster.leader().client()) {
       client.post("/services/create", ProcessService.sleeping("web", 3).spec());

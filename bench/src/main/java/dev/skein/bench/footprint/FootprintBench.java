@@ -28,7 +28,7 @@ public final class FootprintBench {
   /// Runs the measurements.
   public static void main(String[] args) throws Exception {
     var minutes = args.length > 0 ? Integer.parseInt(args[0]) : 10;
-    Figures.machine();
+    Figures.printHost();
     try (var cluster = LocalCluster.start(3, 2)) {
       load(cluster);
       daemons(cluster, minutes);

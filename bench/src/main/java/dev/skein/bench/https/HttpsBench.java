@@ -55,7 +55,7 @@ public final class HttpsBench {
   /// Runs the chosen parts. The exit code is 1 if a request failed.
   public static void main(String[] args) throws IOException {
     var bench = new HttpsBench(args);
-    Figures.machine();
+    Figures.printHost();
     Namespace.HOST.ip(List.of("link set lo up"));
     // A connection for each request would otherwise use up the local ports.
     Namespace.HOST.sysctl("net.ipv4.tcp_max_tw_buckets", "1000");

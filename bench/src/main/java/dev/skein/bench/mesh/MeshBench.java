@@ -62,7 +62,7 @@ public final class MeshBench {
     int rounds = args.length > 0 ? Integer.parseInt(args[0]) : 7;
     int seconds = args.length > 1 ? Integer.parseInt(args[1]) : 3;
     int services = args.length > 2 ? Integer.parseInt(args[2]) : 1_000;
-    Figures.machine();
+    Figures.printHost();
     try (var testbed = new Testbed()) {
       var mesh = testbed.start();
       if (rounds > 0) {

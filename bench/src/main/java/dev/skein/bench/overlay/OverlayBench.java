@@ -41,7 +41,7 @@ public final class OverlayBench implements Closeable {
 
   /// Runs the benchmark.
   public static void main(String[] args) throws IOException {
-    Figures.machine();
+    Figures.printHost();
     try (var bench = new OverlayBench()) {
       bench.run(argument(args, 0, 7), argument(args, 1, 2), argument(args, 2, 100));
     }

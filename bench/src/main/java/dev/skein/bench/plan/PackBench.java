@@ -77,7 +77,7 @@ public final class PackBench {
     var nodes = args.length > 0 ? Integer.parseInt(args[0]) : 100;
     var services = args.length > 1 ? Integer.parseInt(args[1]) : 1_000;
     var seeds = args.length > 2 ? Integer.parseInt(args[2]) : 2;
-    Figures.machine();
+    Figures.printHost();
     for (var shape : Shape.values()) {
       for (var seed = 0; seed < seeds; seed++) {
         new PackBench(shape, nodes, services, 10, seed).plan();

@@ -23,7 +23,7 @@ public final class PlanBench {
     var nodes = args.length > 0 ? Integer.parseInt(args[0]) : 5_000;
     var tasks = args.length > 1 ? Integer.parseInt(args[1]) : 100_000;
     var rounds = args.length > 2 ? Integer.parseInt(args[2]) : 5;
-    Figures.machine();
+    Figures.printHost();
     scheduling(nodes, tasks, rounds);
     for (var size = Math.min(tasks, 1_000); size <= tasks; size *= 10) {
       commits(nodes, size, rounds);

@@ -27,7 +27,7 @@ public final class StartBench {
   public static void main(String[] args) throws Exception {
     var services = args.length > 0 ? Integer.parseInt(args[0]) : 20;
     var scalings = args.length > 1 ? Integer.parseInt(args[1]) : 3;
-    Figures.machine();
+    Figures.printHost();
     try (var cluster = LocalCluster.start(3, 2);
         var client = cluster.leader().client()) {
       var starts = new ArrayList<Double>();

@@ -51,7 +51,7 @@ public record ApiBench(DevNode leader, String image, Duration length) {
     var pause = Duration.ofSeconds(SwarmBench.number(args, 1, 30));
     var checkout = Path.of(LocalCluster.launcher());
     var dockerd = checkout.resolveSibling("bench/dockerd");
-    Figures.machine();
+    Figures.printHost();
     Figures.print(
         "peer", args.length > 3 ? args[3] : Programs.output(dockerd.toString(), "version"));
     var peer = run(args.length > 3 ? Path.of(args[3]) : dockerd, length, pause);

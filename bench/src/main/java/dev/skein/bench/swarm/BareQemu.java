@@ -24,8 +24,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/// QEMU started by hand in a node's network namespace, with the arguments of one of Skein's
-/// machines. Its tap device is in the client's namespace.
+/// QEMU started by hand in a node's network namespace, with the arguments of one of Skein's VMs.
+/// Its tap device is in the client's namespace.
 @RealTime
 final class BareQemu implements AutoCloseable {
   private static final String CLIENT = "10.78.0.1/24";
@@ -34,7 +34,7 @@ final class BareQemu implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final Duration POLL = Duration.ofMillis(5);
 
-  /// What a machine is made of.
+  /// The command and the files of a VM.
   record Template(List<String> command, Path base, Path seed, Path directory) {
     /// Copies the command and cloud-init's disk from Skein's QEMU, without its confinement.
     static Template of(ProcessHandle qemu, Path base, Path directory) throws IOException {

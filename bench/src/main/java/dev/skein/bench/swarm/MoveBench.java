@@ -36,7 +36,7 @@ public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> l
     var megabytes = args.length > 2 ? Integer.parseInt(args[2]) : 2000;
     var files = args.length > 3 ? Integer.parseInt(args[3]) : 1_000_000;
     var rounds = args.length > 4 ? Integer.parseInt(args[4]) : 3;
-    Figures.machine();
+    Figures.printHost();
     try (var swarm = new SwarmUnderTest(Path.of(LocalCluster.launcher()))) {
       swarm.start(1, 1);
       var bench = new MoveBench(swarm, new MoveMethods(swarm), links, rounds);

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 /// Two nodes, and the ways to get a volume from one to the other: Skein's move, and plain rsync.
 @RealTime
 final class MoveMethods {
-  /// How plain rsync reaches the source.
+  /// The transport by which plain rsync reaches the source.
   enum Transport {
     DAEMON,
     SSH
@@ -125,7 +125,7 @@ final class MoveMethods {
     return (System.nanoTime() - start) / 1e9;
   }
 
-  /// Removes what earlier copies have left, and lets the disk come to rest.
+  /// Removes the files of earlier copies, and lets the disk come to rest.
   void tidy() throws IOException {
     run(List.of(), "rm -rf " + directory.resolve("plain"));
     try (var client = manager.client()) {

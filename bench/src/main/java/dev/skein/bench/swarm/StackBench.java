@@ -61,7 +61,7 @@ public final class StackBench {
     var checkout = Path.of(LocalCluster.launcher());
     var launcher = args.length > 4 ? Path.of(args[4]).toAbsolutePath() : checkout;
     var dockerd = checkout.resolveSibling("bench/dockerd");
-    Figures.machine();
+    Figures.printHost();
     Figures.print("peer", Programs.output(dockerd.toString(), "version"));
     Figures.print("its client", Programs.output(DOCKER, "--version"));
     try (var own = new SwarmUnderTest(launcher);

@@ -56,7 +56,7 @@ public final class SwarmBench {
     var sizes = new Sizes(number(args, 0, 2), number(args, 1, 10), number(args, 2, 200));
     var launcher = Path.of(LocalCluster.launcher());
     var dockerd = launcher.resolveSibling("bench/dockerd");
-    Figures.machine();
+    Figures.printHost();
     Figures.print("peer", Programs.output(dockerd.toString(), "version"));
     var skein = run(args.length > 3 ? Path.of(args[3]) : launcher, sizes);
     var docker = run(dockerd, sizes);

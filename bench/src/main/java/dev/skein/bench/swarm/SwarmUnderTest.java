@@ -27,7 +27,7 @@ import java.util.stream.Stream;
 /// differ only in the launcher: all else goes through Docker's API.
 @RealTime
 final class SwarmUnderTest implements AutoCloseable {
-  /// Docker's default; Skein's own is shorter.
+  /// This heartbeat period is Docker's default; Skein's own is shorter.
   private static final String SPEC = "{\"Dispatcher\": {\"HeartbeatPeriod\": 5000000000}}";
 
   private final Path launcher;
@@ -57,12 +57,12 @@ final class SwarmUnderTest implements AutoCloseable {
   }
 
   private Map<String, String> prepare(DevNode node) throws IOException {
-    // The machine's own disk takes the place of the node's small, slow one.
+    // The host's own disk takes the place of the node's small, slow disk.
     Isolation.unmount(node);
     Programs.output("mount", "--bind", node.data().toString(), node.data().toString());
     var variables = sandbox.add(node.name(), node.inside());
     if (isDocker()) {
-      // It starts a containerd by itself.
+      // Docker starts a containerd by itself.
       sandbox.containerd(node.name()).server().kill();
     }
     return variables;

@@ -62,7 +62,7 @@ public final class VmBench {
   public static void main(String[] args) throws Exception {
     var parts = args.length > 0 ? args[0] : "start,traffic,migrate,base";
     var rounds = args.length > 1 ? Integer.parseInt(args[1]) : 3;
-    Figures.machine();
+    Figures.printHost();
     try (var swarm = new SwarmUnderTest(Path.of(LocalCluster.launcher()))) {
       swarm.start(1, 2);
       try (var api = swarm.nodes().getFirst().client()) {

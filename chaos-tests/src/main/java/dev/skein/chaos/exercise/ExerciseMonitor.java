@@ -113,7 +113,7 @@ public final class ExerciseMonitor {
     return exercise.goals().nodes() > 0;
   }
 
-  /// Ignores requests to the affected machine, and to the workers if they are to be switched off.
+  /// Ignores requests to the affected host, and to the workers if they are to be switched off.
   private boolean counts(MeshProbe.Call call) {
     return !call.node().equals(scene.victim())
         && (!switchesOff() || lab.node(call.node()).isManager());
@@ -139,7 +139,7 @@ public final class ExerciseMonitor {
         || lab.nodes().stream().noneMatch(node -> Files.exists(node.beside("address")));
   }
 
-  /// True once there is a prediction, or it is too late for one.
+  /// Returns true once there is a prediction, or it is too late for a prediction.
   private boolean mayStrike(long begin) throws IOException {
     return !Double.isNaN(attempt.prediction())
         || nanoTime.getAsLong() - begin > PREDICTION_WAIT.toNanos();

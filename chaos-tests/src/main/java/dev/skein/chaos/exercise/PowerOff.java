@@ -6,12 +6,12 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/// The machines that a participant switches off.
+/// Finds and restarts the hosts that a participant switches off.
 final class PowerOff {
 
   private PowerOff() {}
 
-  /// The names of the machines that are off.
+  /// Returns the names of the hosts that are off.
   static List<String> off(Lab lab) throws IOException {
     var off = new ArrayList<String>();
     for (var node : lab.nodes()) {
@@ -22,7 +22,7 @@ final class PowerOff {
     return off;
   }
 
-  /// A sentence for each machine that is off with replicas. Their tasks keep their last state.
+  /// Returns a sentence for each host that is off with replicas, whose tasks keep their last state.
   static List<String> tooEarly(Lab lab) throws IOException {
     var off = off(lab);
     var names = lab.ask(client -> client.names("/nodes", "Description.Hostname"));
@@ -36,7 +36,7 @@ final class PowerOff {
         .toList();
   }
 
-  /// Starts all machines, and gives them tasks again.
+  /// Starts all hosts, and gives them tasks again.
   static void undo(Lab lab) throws IOException {
     for (var node : lab.nodes()) {
       node.start();

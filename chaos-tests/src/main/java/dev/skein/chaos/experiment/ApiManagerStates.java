@@ -52,7 +52,7 @@ record ApiManagerStates(Cluster cluster) implements QuorumGuard.VoterSource {
 
   private static OptionalLong index(ManagerEndpoint manager) {
     try {
-      // This needs no clock.
+      // This call needs no clock.
       return OptionalLong.of(new Observer(manager, ANSWER_SECONDS, () -> 0).copy().index());
     } catch (IOException e) {
       return OptionalLong.empty();

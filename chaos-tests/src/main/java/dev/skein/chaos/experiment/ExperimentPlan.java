@@ -13,7 +13,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 
-/// What an experiment will do to a cluster, decided in advance.
+/// The schedule of an experiment's faults, which is decided in advance.
 ///
 /// @param entries one for each step of the method
 /// @param refusals why the experiment may not run at all; empty if it may

@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 /// Thread-safe.
 final class QuorumGuard {
 
-  /// How long a manager that can't be asked itself counts as hurt after its fault's end: the
+  /// A manager that can't be asked counts as hurt for this long after its fault's end, because the
   /// leader's view of it may still be outdated.
   private static final Duration SETTLE = Duration.ofSeconds(5);
 

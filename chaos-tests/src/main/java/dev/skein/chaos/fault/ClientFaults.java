@@ -26,17 +26,18 @@ final class ClientFaults {
             ClientFaults::hold));
   }
 
-  private static Injection hold(FaultTarget site) throws IOException {
+  private static Injection hold(FaultTarget target) throws IOException {
     // Nothing to undo if this process dies: its connections end with it.
-    var deadman = site.arm(List.of());
+    var deadman = target.arm(List.of());
     var flood =
         new ConnectionFlood(
-            site.cluster().outside(),
-            new InetSocketAddress(site.member().address(), site.number("port")),
-            site.number("clients"),
-            site.deadman());
+            target.cluster().outside(),
+            new InetSocketAddress(target.member().address(), target.number("port")),
+            target.number("clients"),
+            target.deadman());
     return () -> {
-      site.cluster()
+      target
+          .cluster()
           .note(
               "%d connections were held, and %d refused".formatted(flood.held(), flood.refused()));
       flood.close();

@@ -57,27 +57,27 @@ final class ClockFaults {
             ClockFaults::jump));
   }
 
-  private static Injection offset(FaultTarget site) throws IOException {
-    var clock = site.node().beside(FakeClocks.FILE);
-    var deadman = site.arm(List.of(List.of("sh", "-c", "echo +0s >\"$0\"", clock.toString())));
-    Files.writeString(clock, site.text("by") + "\n");
+  private static Injection offset(FaultTarget target) throws IOException {
+    var clock = target.node().beside(FakeClocks.FILE);
+    var deadman = target.arm(List.of(List.of("sh", "-c", "echo +0s >\"$0\"", clock.toString())));
+    Files.writeString(clock, target.text("by") + "\n");
     return () -> {
       FakeClocks.reset(clock);
       deadman.disarm();
     };
   }
 
-  private static Injection jump(FaultTarget site) throws IOException {
-    var clock = site.node().beside(FakeClocks.FILE);
-    var going = site.node().beside("jumping");
+  private static Injection jump(FaultTarget target) throws IOException {
+    var clock = target.node().beside(FakeClocks.FILE);
+    var going = target.node().beside("jumping");
     if (Files.exists(going)) {
-      throw new NoTargetException("the clock of " + site.node().name() + " jumps already");
+      throw new NoTargetException("the clock of " + target.node().name() + " jumps already");
     }
-    var by = site.text("by");
+    var by = target.text("by");
     Files.createFile(going);
-    var deadman = site.arm(List.of(List.of("rm", "-f", going.toString())));
+    var deadman = target.arm(List.of(List.of("rm", "-f", going.toString())));
     // Once the file is gone, the script sets the clock right and ends.
-    var jumps = DetachedShell.start(JUMPS, going, clock, "+" + by, "-" + by, site.text("every"));
+    var jumps = DetachedShell.start(JUMPS, going, clock, "+" + by, "-" + by, target.text("every"));
     return () -> {
       Files.deleteIfExists(going);
       jumps.onExit().join();

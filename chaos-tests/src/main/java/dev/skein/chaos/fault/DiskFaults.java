@@ -86,15 +86,15 @@ final class DiskFaults {
             FaultRequirement.DISK));
   }
 
-  private static Injection fill(FaultTarget site) throws IOException {
-    var node = site.node();
+  private static Injection fill(FaultTarget target) throws IOException {
+    var node = target.node();
     var file = node.data().resolve(FILLING);
     var undo = new ArrayList<>(List.of(List.of("rm", "-f", file.toString())));
     if (node.isRunning()) {
       undo.add(List.of("kill", "-CONT", Long.toString(node.processes().getFirst())));
     }
-    undo.add(site.startCommand());
-    site.arm(undo);
+    undo.add(target.startCommand());
+    target.arm(undo);
     Disk.fill(file);
     // A manager's log has allocated some megabytes ahead, which would last for a while: take them
     // too.
@@ -107,7 +107,7 @@ final class DiskFaults {
     Disk.fill(file);
     return () -> {
       Files.deleteIfExists(file);
-      site.restart();
+      target.restart();
     };
   }
 
@@ -123,62 +123,62 @@ final class DiskFaults {
     }
   }
 
-  private static Injection freeze(FaultTarget site) throws IOException {
-    var data = site.node().data().toString();
-    site.arm(List.of(List.of("fsfreeze", "-u", data), site.startCommand()));
+  private static Injection freeze(FaultTarget target) throws IOException {
+    var data = target.node().data().toString();
+    target.arm(List.of(List.of("fsfreeze", "-u", data), target.startCommand()));
     Programs.output("fsfreeze", "-f", data);
     return () -> {
       Programs.output("fsfreeze", "-u", data);
       // A manager stops if its disk hangs for too long.
-      site.restart();
+      target.restart();
     };
   }
 
-  private static Injection slow(FaultTarget site) throws IOException {
-    var data = site.node().data().toString();
-    var going = site.node().beside("slow");
+  private static Injection slow(FaultTarget target) throws IOException {
+    var data = target.node().data().toString();
+    var going = target.node().beside("slow");
     Files.createFile(going);
-    site.arm(List.of(List.of("rm", "-f", going.toString()), site.startCommand()));
+    target.arm(List.of(List.of("rm", "-f", going.toString()), target.startCommand()));
     // The script ends by itself and leaves the disk thawed; killing it could leave the disk frozen.
-    var pulse = DetachedShell.start(PULSE, going, data, site.text("ms"));
+    var pulse = DetachedShell.start(PULSE, going, data, target.text("ms"));
     return () -> {
       Files.deleteIfExists(going);
       pulse.onExit().join();
-      site.restart();
+      target.restart();
     };
   }
 
-  private static Injection fail(FaultTarget site) throws IOException {
-    site.arm(remount(site));
-    var processes = site.node().breakDisk();
+  private static Injection fail(FaultTarget target) throws IOException {
+    target.arm(remount(target));
+    var processes = target.node().breakDisk();
     return () -> {
-      site.node().powerOff(processes);
-      site.restart();
+      target.node().powerOff(processes);
+      target.restart();
     };
   }
 
-  private static Injection failSync(FaultTarget site) throws IOException {
-    var error = "error=EIO" + (site.text("which").equals("first") ? ":when=1" : "");
-    var tracer = site.node().beside("tracer.pid");
+  private static Injection failSync(FaultTarget target) throws IOException {
+    var error = "error=EIO" + (target.text("which").equals("first") ? ":when=1" : "");
+    var tracer = target.node().beside("tracer.pid");
     // Ending the tracer releases the daemon, which usually has ended by then.
     var end = List.of("sh", "-c", "kill \"$(cat \"$0\")\"; rm \"$0\"", tracer.toString());
-    site.arm(List.of(end, site.startCommand()));
-    SyscallInjector.attach(site.node(), "fsync,fdatasync", error, tracer, site.deadman());
+    target.arm(List.of(end, target.startCommand()));
+    SyscallInjector.attach(target.node(), "fsync,fdatasync", error, tracer, target.deadman());
     return () -> {
       Programs.succeeds(end.toArray(String[]::new));
-      site.restart();
+      target.restart();
     };
   }
 
-  private static Injection cutPower(FaultTarget site) throws IOException {
-    site.arm(remount(site));
-    site.node().cutPower();
-    return site::restart;
+  private static Injection cutPower(FaultTarget target) throws IOException {
+    target.arm(remount(target));
+    target.node().cutPower();
+    return target::restart;
   }
 
   /// A file system that was shut down writes nothing more, so its image can be mounted a second
   /// time.
-  private static List<List<String>> remount(FaultTarget site) throws IOException {
-    return List.of(List.of("umount", "-l", site.node().data().toString()), site.startCommand());
+  private static List<List<String>> remount(FaultTarget target) throws IOException {
+    return List.of(List.of("umount", "-l", target.node().data().toString()), target.startCommand());
   }
 }

@@ -36,30 +36,30 @@ public record Fault(
   @FunctionalInterface
   public interface Action {
     /// Injects the fault.
-    Injection inject(FaultTarget site) throws IOException;
+    Injection inject(FaultTarget target) throws IOException;
   }
 
   /// Injects the fault at a site; by a job if this process can't reach the node. Undoes a failed
   /// injection at once.
-  public Injection inject(FaultTarget site) throws IOException {
-    var here = site.named(name);
-    var cluster = site.cluster();
-    cluster.note("inject %s at %s %s".formatted(name, site.member().name(), site.options()));
+  public Injection inject(FaultTarget target) throws IOException {
+    var here = target.named(name);
+    var cluster = target.cluster();
+    cluster.note("inject %s at %s %s".formatted(name, target.member().name(), target.options()));
     var injection = injectOrUndo(here);
     return () -> {
-      cluster.note("end %s at %s".formatted(name, site.member().name()));
+      cluster.note("end %s at %s".formatted(name, target.member().name()));
       injection.end();
     };
   }
 
-  private Injection injectOrUndo(FaultTarget site) throws IOException {
+  private Injection injectOrUndo(FaultTarget target) throws IOException {
     try {
-      return needs.isEmpty() || site.member() instanceof FaultableHost
-          ? action.inject(site)
-          : FaultJob.send(this, site);
+      return needs.isEmpty() || target.member() instanceof FaultableHost
+          ? action.inject(target)
+          : FaultJob.send(this, target);
     } catch (IOException | RuntimeException | Error e) {
       try {
-        site.undo();
+        target.undo();
       } catch (IOException left) {
         e.addSuppressed(left);
       }

@@ -66,11 +66,11 @@ public final class FaultJob {
   }
 
   /// Sends a job, and returns when its task has begun.
-  static Injection send(Fault fault, FaultTarget site) throws IOException {
-    var cluster = site.cluster();
+  static Injection send(Fault fault, FaultTarget target) throws IOException {
+    var cluster = target.cluster();
     var name = "%sfault-%d".formatted(cluster.prefix(), COUNT.incrementAndGet());
-    cluster.create(spec(name, fault, site));
-    var job = new FaultJob(cluster, site.member(), name, site.lasts());
+    cluster.create(spec(name, fault, target));
+    var job = new FaultJob(cluster, target.member(), name, target.lasts());
     try {
       job.await("has begun", START_WITHIN, _ -> job.awaitedTask(false));
       job.requireNoFailure();
@@ -81,23 +81,23 @@ public final class FaultJob {
     return job::end;
   }
 
-  private static JsonObject spec(String name, Fault fault, FaultTarget site) {
-    var service = ProcessService.of(name, 1, command(name, fault, site));
+  private static JsonObject spec(String name, Fault fault, FaultTarget target) {
+    var service = ProcessService.of(name, 1, command(name, fault, target));
     service.spec().remove("Mode");
     return service
         .with("Mode.ReplicatedJob", "{MaxConcurrent: 1, TotalCompletions: 1}")
         .with("TaskTemplate.RestartPolicy", "{Condition: none}")
         .label(Cluster.LABEL, "fault")
         .label(FAULT, fault.name())
-        .label(NODE, site.member().name())
-        .label(OPTIONS, site.options().toString())
+        .label(NODE, target.member().name())
+        .label(OPTIONS, target.options().toString())
         .stopGrace(GRACE)
-        .on("node.id==" + site.member().id())
+        .on("node.id==" + target.member().id())
         .spec();
   }
 
   /// The `skein chaos inject` command for the same injection as from here.
-  private static List<String> command(String name, Fault fault, FaultTarget site) {
+  private static List<String> command(String name, Fault fault, FaultTarget target) {
     var words =
         new ArrayList<>(
             List.of(
@@ -107,13 +107,15 @@ public final class FaultJob {
                 "--once",
                 name,
                 "--for",
-                site.lasts().toMillis() + "ms",
+                target.lasts().toMillis() + "ms",
                 "--deadman",
-                site.deadman().toMillis() + "ms",
+                target.deadman().toMillis() + "ms",
                 "--seed",
-                Long.toString(site.random().nextLong() >>> 1)));
-    site.options().forEach((option, value) -> words.addAll(List.of("--set", option + "=" + value)));
-    for (var other : site.others().stream().limit(NODES_MAX).toList()) {
+                Long.toString(target.random().nextLong() >>> 1)));
+    target
+        .options()
+        .forEach((option, value) -> words.addAll(List.of("--set", option + "=" + value)));
+    for (var other : target.others().stream().limit(NODES_MAX).toList()) {
       var role = other.isManager() ? "manager" : "worker";
       words.addAll(List.of("--other", String.join(",", other.name(), role, other.address())));
     }

@@ -10,7 +10,7 @@ import dev.skein.host.process.Programs;
 import java.nio.file.Files;
 import java.util.Optional;
 
-/// A fault's requirement of the machine or the lab.
+/// A fault's requirement of the host or the lab.
 public enum FaultRequirement {
   /// A process on the node, to inject the fault.
   PROCESS,
@@ -29,10 +29,10 @@ public enum FaultRequirement {
   /// Daemons with an adjustable clock.
   CLOCK;
 
-  /// What is missing, and how to get it; empty if nothing is missing.
+  /// Returns the missing requirement and how to meet it, or empty if nothing is missing.
   Optional<String> missing(Cluster cluster) {
     if (!(cluster instanceof Lab lab)) {
-      // Another machine checks its packet filter when the fault is injected.
+      // Another host checks its packet filter when the fault is injected.
       return unless(this == PROCESS || this == FILTER, "only for the local cluster: skein dev up");
     }
     var isolated =
@@ -59,7 +59,7 @@ public enum FaultRequirement {
     return present ? Optional.empty() : Optional.of(problem);
   }
 
-  /// Why a program can't be used, with the package that has it; empty if it can.
+  /// Returns why a program can't be used, with its package, or empty if the program works.
   public static Optional<String> tool(String name, String probe, String pack) {
     return Programs.succeeds(name, probe)
         ? Optional.empty()

@@ -61,7 +61,7 @@ public record FaultTarget(
   }
 
   /// The node; only if this process can reach it.
-  FaultableHost machine() {
+  FaultableHost host() {
     return (FaultableHost) member;
   }
 
@@ -115,7 +115,7 @@ public record FaultTarget(
 
   /// Starts the node's daemon unless it runs, and then disarms the dead-man process.
   void restart() throws IOException {
-    machine().start();
+    host().start();
     Objects.requireNonNull(armed.get()).disarm();
   }
 
@@ -129,6 +129,6 @@ public record FaultTarget(
 
   /// The command that starts the node again if this process can't.
   List<String> startCommand() throws IOException {
-    return machine().startCommand();
+    return host().startCommand();
   }
 }

@@ -27,10 +27,10 @@ final class HostileFault {
         HostileFault::turnBad);
   }
 
-  private static Injection turnBad(FaultTarget site) throws IOException {
+  private static Injection turnBad(FaultTarget target) throws IOException {
     // Nothing to undo if this process dies: the program ends with its input.
-    var deadman = site.arm(List.of());
-    var command = new ArrayList<>(site.node().inside());
+    var deadman = target.arm(List.of());
+    var command = new ArrayList<>(target.node().inside());
     command.addAll(
         List.of(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -38,16 +38,16 @@ final class HostileFault {
             "-cp",
             System.getProperty("java.class.path"),
             HostileNode.class.getName(),
-            site.node().data().resolve("identity.pem").toString(),
-            site.node().address(),
-            Long.toString(site.deadman().toSeconds()),
-            site.text("knocks")));
-    site.lab().managers().forEach(manager -> command.add(manager.address() + RPC_PORT));
+            target.node().data().resolve("identity.pem").toString(),
+            target.node().address(),
+            Long.toString(target.deadman().toSeconds()),
+            target.text("knocks")));
+    target.lab().managers().forEach(manager -> command.add(manager.address() + RPC_PORT));
     var program =
         new ProcessBuilder(command)
             .redirectErrorStream(true)
             .redirectOutput(
-                ProcessBuilder.Redirect.appendTo(site.node().beside("chaos.log").toFile()))
+                ProcessBuilder.Redirect.appendTo(target.node().beside("chaos.log").toFile()))
             .start();
     return () -> {
       program.destroyForcibly();

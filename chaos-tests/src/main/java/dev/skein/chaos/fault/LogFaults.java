@@ -47,7 +47,7 @@ final class LogFaults {
             "The daemon is killed, and the last bytes of its log are zeroed, as when a disk had"
                 + " kept only a part of the last write. The manager drops what is not whole and"
                 + " gets it again from the others.",
-            site -> damage(site, "log_", LogFaults::tear),
+            target -> damage(target, "log_", LogFaults::tear),
             FaultRequirement.LAB),
         Fault.of(
             "log.flip",
@@ -55,25 +55,25 @@ final class LogFaults {
             "The daemon is killed, and one bit in its log is flipped. The checksum of the"
                 + " entry tells: the manager refuses to start, or drops the log's end and gets it"
                 + " again.",
-            site -> damage(site, "log_", LogFaults::flip),
+            target -> damage(target, "log_", LogFaults::flip),
             FaultRequirement.LAB),
         Fault.of(
             "snapshot.flip",
             "A bit of a manager's snapshot is flipped",
             "The daemon is killed, and one bit in its newest snapshot is flipped. Its seal"
                 + " tells: the manager refuses to start.",
-            site -> damage(site, "snapshot.", LogFaults::flip),
+            target -> damage(target, "snapshot.", LogFaults::flip),
             FaultRequirement.LAB));
   }
 
   /// Damages a file.
   private interface Damage {
-    void to(RandomAccessFile file, long used, FaultTarget site) throws IOException;
+    void to(RandomAccessFile file, long used, FaultTarget target) throws IOException;
   }
 
-  private static Injection damage(FaultTarget site, String prefix, Damage damage)
+  private static Injection damage(FaultTarget target, String prefix, Damage damage)
       throws IOException {
-    var node = site.node();
+    var node = target.node();
     if (newest(node, prefix).isEmpty()) {
       throw new NoTargetException(node.name() + " has no file " + prefix + "* yet");
     }
@@ -86,8 +86,8 @@ final class LogFaults {
     }
     var restore = new ArrayList<>(List.of("sh", "-c", RESTORE, kept.toString(), path.toString()));
     restore.addAll(List.of(node.beside("daemon.pid").toString(), node.data().toString()));
-    restore.addAll(site.startCommand());
-    var deadman = site.arm(List.of(restore));
+    restore.addAll(target.startCommand());
+    var deadman = target.arm(List.of(restore));
     node.kill();
     // Look again: the daemon may have written a newer file before it ended.
     var file = newest(node, prefix).orElseThrow();
@@ -97,12 +97,12 @@ final class LogFaults {
     Files.copy(file, half, StandardCopyOption.REPLACE_EXISTING);
     AtomicFile.rename(half, kept);
     try (var access = new RandomAccessFile(file.toFile(), "rw")) {
-      damage.to(access, Disk.used(access), site);
+      damage.to(access, Disk.used(access), target);
     }
     node.launch();
     return () -> {
-      if (!comesUp(site) && Files.exists(kept)) {
-        site.lab().note(node.name() + " refused to start on a damaged " + file.getFileName());
+      if (!comesUp(target) && Files.exists(kept)) {
+        target.lab().note(node.name() + " refused to start on a damaged " + file.getFileName());
         Files.copy(kept, file, StandardCopyOption.REPLACE_EXISTING);
         node.start();
       }
@@ -112,10 +112,11 @@ final class LogFaults {
     };
   }
 
-  private static boolean comesUp(FaultTarget site) throws IOException {
-    var node = site.node();
+  private static boolean comesUp(FaultTarget target) throws IOException {
+    var node = target.node();
     var within = Duration.ofSeconds(START_SECONDS);
-    site.lab()
+    target
+        .lab()
         .await(node + " answers or has ended", within, () -> node.answers() || !node.isRunning());
     return node.isRunning();
   }
@@ -130,20 +131,22 @@ final class LogFaults {
     }
   }
 
-  private static void tear(RandomAccessFile file, long used, FaultTarget site) throws IOException {
-    var count = Math.min(used, 1 + site.random().nextInt(16));
+  private static void tear(RandomAccessFile file, long used, FaultTarget target)
+      throws IOException {
+    var count = Math.min(used, 1 + target.random().nextInt(16));
     file.seek(used - count);
     file.write(new byte[(int) count]);
   }
 
-  private static void flip(RandomAccessFile file, long used, FaultTarget site) throws IOException {
+  private static void flip(RandomAccessFile file, long used, FaultTarget target)
+      throws IOException {
     if (used == 0) {
       return;
     }
-    var position = site.random().nextLong(used);
+    var position = target.random().nextLong(used);
     file.seek(position);
     var value = file.read();
     file.seek(position);
-    file.write(value ^ (1 << site.random().nextInt(8)));
+    file.write(value ^ (1 << target.random().nextInt(8)));
   }
 }

@@ -41,24 +41,25 @@ final class MemberFaults {
             MemberFaults::lead));
   }
 
-  private static Injection demote(FaultTarget site) throws IOException {
-    var node = site.member();
-    var deadman = site.arm(List.of(site.cluster().command(node, "node", "promote", node.name())));
-    setRole(site.cluster(), node, "worker");
+  private static Injection demote(FaultTarget target) throws IOException {
+    var node = target.member();
+    var deadman =
+        target.arm(List.of(target.cluster().command(node, "node", "promote", node.name())));
+    setRole(target.cluster(), node, "worker");
     return () -> {
-      setRole(site.cluster(), node, "manager");
+      setRole(target.cluster(), node, "manager");
       deadman.disarm();
     };
   }
 
-  private static Injection drain(FaultTarget site) throws IOException {
-    var node = site.member();
+  private static Injection drain(FaultTarget target) throws IOException {
+    var node = target.member();
     var undo =
-        site.cluster().command(node, "node", "update", "--availability", "active", node.name());
-    var deadman = site.arm(List.of(undo));
-    set(site.cluster(), node, "Availability", "drain");
+        target.cluster().command(node, "node", "update", "--availability", "active", node.name());
+    var deadman = target.arm(List.of(undo));
+    set(target.cluster(), node, "Availability", "drain");
     return () -> {
-      set(site.cluster(), node, "Availability", "active");
+      set(target.cluster(), node, "Availability", "active");
       deadman.disarm();
     };
   }
@@ -88,10 +89,10 @@ final class MemberFaults {
             cluster.object("/nodes/" + node.name()).has("ManagerStatus") == role.equals("manager"));
   }
 
-  private static Injection lead(FaultTarget site) throws IOException {
-    var path = "/skein/v1/nodes/" + site.member().name() + "/lead";
+  private static Injection lead(FaultTarget target) throws IOException {
+    var path = "/skein/v1/nodes/" + target.member().name() + "/lead";
     // Refused during an election, or while the node is far behind.
-    insist(site.cluster(), site.member().name() + " leads", client -> client.post(path, null));
+    insist(target.cluster(), target.member().name() + " leads", client -> client.post(path, null));
     return () -> {};
   }
 

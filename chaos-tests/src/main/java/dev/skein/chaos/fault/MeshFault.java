@@ -29,22 +29,22 @@ final class MeshFault {
         MeshFault::flush);
   }
 
-  private static Injection flush(FaultTarget site) throws IOException {
-    var cluster = site.cluster();
+  private static Injection flush(FaultTarget target) throws IOException {
+    var cluster = target.cluster();
     var name = cluster.prefix() + "mesh-flush";
-    var deadman = site.arm(List.of(cluster.command(site.member(), "service", "rm", name)));
+    var deadman = target.arm(List.of(cluster.command(target.member(), "service", "rm", name)));
     cluster.create(
         ProcessService.of(name, 1, List.of("skein", "whoami"))
             .with("TaskTemplate", "{Networks: [{Target: bridge}]}")
             .stopGrace(Duration.ofSeconds(1))
-            .publish(site.number("port"))
+            .publish(target.number("port"))
             .spec());
-    cluster.await("the kernel serves the port", SOON, () -> seesClient(site));
-    Programs.output(site.node().inside("nft", "flush table ip skein_mesh"));
-    call(site);
+    cluster.await("the kernel serves the port", SOON, () -> seesClient(target));
+    Programs.output(target.node().inside("nft", "flush table ip skein_mesh"));
+    call(target);
     return () -> {
       try {
-        cluster.await("the kernel serves the port again", SOON, () -> seesClient(site));
+        cluster.await("the kernel serves the port again", SOON, () -> seesClient(target));
       } finally {
         deadman.fire();
       }
@@ -52,19 +52,19 @@ final class MeshFault {
     };
   }
 
-  private static boolean seesClient(FaultTarget site) {
+  private static boolean seesClient(FaultTarget target) {
     try {
-      return call(site);
+      return call(target);
     } catch (IOException e) {
       return false;
     }
   }
 
   /// Calls the service through the node; returns whether the task saw the caller's address.
-  private static boolean call(FaultTarget site) throws IOException {
-    var outside = site.cluster().outside();
+  private static boolean call(FaultTarget target) throws IOException {
+    var outside = target.cluster().outside();
     try (var socket =
-        outside.call(() -> new Socket(site.member().address(), site.number("port")))) {
+        outside.call(() -> new Socket(target.member().address(), target.number("port")))) {
       socket.setSoTimeout((int) SOON.toMillis());
       socket
           .getOutputStream()

@@ -58,13 +58,13 @@ final class NetworkFaults {
             true,
             List.of(
                 PEERS, new Option("percent", "20", PERCENT, "how many of 100 packets are lost")),
-            site ->
+            target ->
                 filter(
-                    site,
+                    target,
                     "ip %s { "
-                        + addresses(site)
+                        + addresses(target)
                         + " } numgen random mod 100 < "
-                        + site.number("percent")
+                        + target.number("percent")
                         + " drop",
                     Direction.BOTH)),
         new Fault(
@@ -76,10 +76,10 @@ final class NetworkFaults {
             List.of(FaultRequirement.FILTER),
             true,
             List.of(PEERS),
-            site ->
+            target ->
                 filter(
-                    site,
-                    "ip %s { " + addresses(site) + " } meta l4proto tcp reject with tcp reset",
+                    target,
+                    "ip %s { " + addresses(target) + " } meta l4proto tcp reject with tcp reset",
                     Direction.IN)),
         new Fault(
             "rate",
@@ -118,14 +118,14 @@ final class NetworkFaults {
         List.of(FaultRequirement.FILTER),
         true,
         List.of(PEERS),
-        site -> filter(site, "ip %s { " + addresses(site) + " } drop", direction));
+        target -> filter(target, "ip %s { " + addresses(target) + " } drop", direction));
   }
 
-  private static String addresses(FaultTarget site) throws IOException {
-    var peers = site.text("peers");
+  private static String addresses(FaultTarget target) throws IOException {
+    var peers = target.text("peers");
     var named = List.of(peers.split(",", -1));
     var addresses =
-        site.others().stream()
+        target.others().stream()
             .filter(
                 other ->
                     peers.equals("all")
@@ -135,19 +135,19 @@ final class NetworkFaults {
             .collect(Collectors.joining(", "));
     if (addresses.isEmpty()) {
       throw new NoTargetException(
-          "%s has no other node that is one of \"%s\"".formatted(site.machine().name(), peers));
+          "%s has no other node that is one of \"%s\"".formatted(target.host().name(), peers));
     }
     return addresses;
   }
 
   /// Adds a rule in a table of its own. Its `%s` becomes `saddr` or `daddr`, by direction.
-  private static Injection filter(FaultTarget site, String rule, Direction direction)
+  private static Injection filter(FaultTarget target, String rule, Direction direction)
       throws IOException {
-    var unfiltered = site.machine().unfiltered(site.others());
+    var unfiltered = target.host().unfiltered(target.others());
     if (unfiltered.isPresent()) {
       throw new NoTargetException(unfiltered.get());
     }
-    var table = "skein_fault_%08x".formatted(site.random().nextInt());
+    var table = "skein_fault_%08x".formatted(target.random().nextInt());
     var rules = new StringBuilder("table inet " + table + " {\n");
     if (direction != Direction.OUT) {
       chain(rules, "input", rule.replace("%s", "saddr"));
@@ -156,11 +156,12 @@ final class NetworkFaults {
       chain(rules, "output", rule.replace("%s", "daddr"));
     }
     rules.append("}\n");
-    var deadman = site.arm(List.of(site.machine().inside("nft", "delete", "table", "inet", table)));
-    var file = site.machine().beside(table + ".nft");
+    var deadman =
+        target.arm(List.of(target.host().inside("nft", "delete", "table", "inet", table)));
+    var file = target.host().beside(table + ".nft");
     Files.writeString(file, rules);
     try {
-      Programs.output(site.machine().inside("nft", "-f", file.toString()));
+      Programs.output(target.host().inside("nft", "-f", file.toString()));
     } finally {
       Files.delete(file);
     }
@@ -176,34 +177,34 @@ final class NetworkFaults {
         .append("\n  }\n");
   }
 
-  private static Injection rate(FaultTarget site) throws IOException {
+  private static Injection rate(FaultTarget target) throws IOException {
     var deadman =
-        site.arm(List.of(site.machine().inside("tc", "qdisc", "del", "dev", "eth0", "root")));
+        target.arm(List.of(target.host().inside("tc", "qdisc", "del", "dev", "eth0", "root")));
     var shape =
         "tc qdisc add dev eth0 root tbf rate %dkbit burst 32kb latency 400ms"
-            .formatted(site.number("kbit"));
-    Programs.output(site.node().inside(shape.split(" ")));
+            .formatted(target.number("kbit"));
+    Programs.output(target.node().inside(shape.split(" ")));
     return deadman::fire;
   }
 
   /// Takes the node's link off the bridge and attaches a new one in its place. A line between the
   /// two delays each frame.
-  private static Injection delay(FaultTarget site) throws IOException {
-    var network = site.lab().network().orElseThrow();
+  private static Injection delay(FaultTarget target) throws IOException {
+    var network = target.lab().network().orElseThrow();
     var hub = network.getFileName().toString();
-    var link = site.node().name();
+    var link = target.node().name();
     var tap = "delay-" + link;
     if (Programs.succeeds("ip", "-n", hub, "link", "show", tap)) {
       throw new NoTargetException("packets of " + link + " are delayed already");
     }
     var deadman =
-        site.arm(
+        target.arm(
             List.of(
                 ip(hub, "link delete " + tap),
                 ip(hub, "link set " + link + " master " + Isolation.BRIDGE + " arp on")));
-    var delay = Duration.ofMillis(site.number("ms"));
-    var jitter = Duration.ofMillis(Math.min(site.number("jitter"), site.number("ms")));
-    var line = DelayLine.open(network, link, tap, delay, jitter, site.random());
+    var delay = Duration.ofMillis(target.number("ms"));
+    var jitter = Duration.ofMillis(Math.min(target.number("jitter"), target.number("ms")));
+    var line = DelayLine.open(network, link, tap, delay, jitter, target.random());
     try {
       // Without ARP: otherwise the link answers for the bridge's address, bypassing the line.
       Programs.output(ip(hub, "link set " + link + " nomaster arp off"));

@@ -10,7 +10,7 @@ public final class NoTargetException extends IOException {
     super(why);
   }
 
-  /// The reason: what is missing.
+  /// Returns the reason, which names the missing target.
   public String why() {
     return String.valueOf(getMessage());
   }

@@ -23,7 +23,7 @@ final class OverlayFaults {
   /// For documentation only (RFC 5737), so no node has it.
   private static final String NOWHERE = "203.0.113.1";
 
-  private final FaultTarget site;
+  private final FaultTarget target;
   private final ProbeNetwork trial;
   private final Path directory;
   private final Namespace bridges;
@@ -38,19 +38,19 @@ final class OverlayFaults {
             "The bridges of the node's overlay networks are removed",
             "Its tasks lose each other and the other nodes. The daemon must restore the bridges"
                 + " within seconds, without restarting a task.",
-            site -> new OverlayFaults(site).removeBridges()),
+            target -> new OverlayFaults(target).removeBridges()),
         fault(
             "overlay.fdb",
             "The node's overlay networks forward to a wrong address",
             "Every entry of its forwarding databases names a node that does not exist. The daemon"
                 + " must correct them within seconds.",
-            site -> new OverlayFaults(site).misdirect()),
+            target -> new OverlayFaults(target).misdirect()),
         fault(
             "overlay.kill",
             "The daemon is killed while it connects a task",
             "SIGKILL to the daemon as soon as a new task's namespace appears. The next daemon must"
                 + " get the task connected and leave nothing half-made behind.",
-            site -> new OverlayFaults(site).killMidway()));
+            target -> new OverlayFaults(target).killMidway()));
   }
 
   private static Fault fault(String name, String summary, String explanation, Fault.Action action) {
@@ -64,24 +64,24 @@ final class OverlayFaults {
         action);
   }
 
-  private OverlayFaults(FaultTarget site) throws IOException {
-    var lab = site.lab();
+  private OverlayFaults(FaultTarget target) throws IOException {
+    var lab = target.lab();
     if (lab.nodes().size() < 2) {
       throw new NoTargetException("overlay traffic needs two nodes");
     }
-    this.site = site;
-    trial = new ProbeNetwork("chaos-overlay-%08x".formatted(site.random().nextInt()));
-    try (var client = site.node().client(Cluster.ANSWER_SECONDS)) {
+    this.target = target;
+    trial = new ProbeNetwork("chaos-overlay-%08x".formatted(target.random().nextInt()));
+    try (var client = target.node().client(Cluster.ANSWER_SECONDS)) {
       directory = Underlay.NODES.resolve(Json.text(client.object("/info"), "Swarm.NodeID"));
     }
     bridges = new Namespace(directory.resolve("switch"));
     before = namespaces(directory);
     allBefore = countAll();
-    var notAsked = lab.managers().size() > 1 ? site.member() : lab.workers().getFirst();
+    var notAsked = lab.managers().size() > 1 ? target.member() : lab.workers().getFirst();
     deadman =
-        site.arm(
+        target.arm(
             List.of(
-                site.startCommand(),
+                target.startCommand(),
                 lab.command(notAsked, "service", "rm", trial.name()),
                 lab.command(notAsked, "network", "rm", trial.name())));
     lab.ask(
@@ -116,39 +116,42 @@ final class OverlayFaults {
   }
 
   private Injection killMidway() throws IOException {
-    site.lab()
+    target
+        .lab()
         .await(
             "a task gets its namespace",
             PATIENCE,
             () -> !before.containsAll(namespaces(directory)));
-    site.machine().kill();
-    site.machine().start();
+    target.host().kill();
+    target.host().start();
     return this::end;
   }
 
   private void end() throws IOException {
     awaitTraffic();
-    site.lab().ask(trial::remove);
+    target.lab().ask(trial::remove);
     deadman.disarm();
-    site.lab()
+    target
+        .lab()
         .await("its namespaces are removed on all nodes", PATIENCE, () -> countAll() <= allBefore);
   }
 
   private int countAll() throws IOException {
     var count = 0;
-    for (var node : site.lab().list("/nodes")) {
+    for (var node : target.lab().list("/nodes")) {
       count += namespaces(Underlay.NODES.resolve(Json.text(node, "ID"))).size();
     }
     return count;
   }
 
   private void awaitTraffic() throws IOException {
-    site.lab()
+    target
+        .lab()
         .await(new Condition("the overlay network carries packets", _ -> silence()), PATIENCE);
   }
 
   private Optional<String> silence() throws IOException {
-    try (var client = site.node().client(Cluster.ANSWER_SECONDS)) {
+    try (var client = target.node().client(Cluster.ANSWER_SECONDS)) {
       var findings = ProbeNetwork.findings(client);
       var own = trial.own(findings);
       return !own.isEmpty() && own.stream().allMatch(each -> each.getPassed())

@@ -53,55 +53,55 @@ final class ProcessFaults {
             List.of(FaultRequirement.PROCESS),
             false,
             List.of(),
-            site -> onTasks(site, "KILL")),
+            target -> onTasks(target, "KILL")),
         Fault.of(
             "task.hang",
             "The tasks of the node hang",
             "SIGSTOP to the processes of the tasks, while the daemon goes on. Only a health check"
                 + " notices that.",
-            site -> onTasks(site, "STOP"),
+            target -> onTasks(target, "STOP"),
             FaultRequirement.PROCESS));
   }
 
-  private static Injection kill(FaultTarget site) throws IOException {
-    site.arm(List.of(site.startCommand()));
-    site.machine().kill();
-    return site::restart;
+  private static Injection kill(FaultTarget target) throws IOException {
+    target.arm(List.of(target.startCommand()));
+    target.host().kill();
+    return target::restart;
   }
 
-  private static Injection crash(FaultTarget site) throws IOException {
-    site.arm(List.of(site.startCommand()));
-    site.machine().crash();
-    return site::restart;
+  private static Injection crash(FaultTarget target) throws IOException {
+    target.arm(List.of(target.startCommand()));
+    target.host().crash();
+    return target::restart;
   }
 
-  private static Injection pause(FaultTarget site) throws IOException {
-    var processes = site.machine().processes();
-    var deadman = site.arm(List.of(signal("CONT", processes)));
-    site.machine().pause();
+  private static Injection pause(FaultTarget target) throws IOException {
+    var processes = target.host().processes();
+    var deadman = target.arm(List.of(signal("CONT", processes)));
+    target.host().pause();
     return deadman::fire;
   }
 
-  private static Injection killProxy(FaultTarget site) throws IOException {
-    var processes = site.machine().proxyProcesses();
+  private static Injection killProxy(FaultTarget target) throws IOException {
+    var processes = target.host().proxyProcesses();
     if (processes.isEmpty()) {
-      throw new NoTargetException("no HTTP proxy runs on " + site.machine().name());
+      throw new NoTargetException("no HTTP proxy runs on " + target.host().name());
     }
-    var deadman = site.arm(List.of());
+    var deadman = target.arm(List.of());
     DevNode.signal("KILL", processes);
     return deadman::fire;
   }
 
-  private static Injection onTasks(FaultTarget site, String signal) throws IOException {
-    var processes = site.machine().taskProcesses();
+  private static Injection onTasks(FaultTarget target, String signal) throws IOException {
+    var processes = target.host().taskProcesses();
     if (processes.isEmpty()) {
-      throw new NoTargetException("no task runs on " + site.machine().name());
+      throw new NoTargetException("no task runs on " + target.host().name());
     }
     var chosen =
         signal.equals("KILL")
-            ? List.of(processes.get(site.random().nextInt(processes.size())))
+            ? List.of(processes.get(target.random().nextInt(processes.size())))
             : processes;
-    var deadman = site.arm(signal.equals("STOP") ? List.of(signal("CONT", chosen)) : List.of());
+    var deadman = target.arm(signal.equals("STOP") ? List.of(signal("CONT", chosen)) : List.of());
     DevNode.signal(signal, chosen);
     return deadman::fire;
   }

@@ -26,23 +26,23 @@ final class UpgradeFault {
         UpgradeFault::replace);
   }
 
-  private static Injection replace(FaultTarget site) throws IOException {
-    var process = site.node().beside("daemon.pid").toString();
-    var kill = List.of("sh", "-c", KILL, process, site.node().data().toString());
-    site.arm(List.of(kill, site.startCommand()));
-    var former = Path.of(site.lab().launcher());
-    site.node().kill();
-    site.lab().useLauncher(site.node(), Path.of(site.text("to")));
+  private static Injection replace(FaultTarget target) throws IOException {
+    var process = target.node().beside("daemon.pid").toString();
+    var kill = List.of("sh", "-c", KILL, process, target.node().data().toString());
+    target.arm(List.of(kill, target.startCommand()));
+    var former = Path.of(target.lab().launcher());
+    target.node().kill();
+    target.lab().useLauncher(target.node(), Path.of(target.text("to")));
     try {
-      site.node().start();
+      target.node().start();
     } catch (IOException e) {
-      site.lab().useLauncher(site.node(), former);
+      target.lab().useLauncher(target.node(), former);
       throw e;
     }
     return () -> {
-      site.node().kill();
-      site.lab().useLauncher(site.node(), former);
-      site.restart();
+      target.node().kill();
+      target.lab().useLauncher(target.node(), former);
+      target.restart();
     };
   }
 }

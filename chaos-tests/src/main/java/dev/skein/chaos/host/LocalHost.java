@@ -168,7 +168,7 @@ public final class LocalHost implements FaultableHost {
           "%s has no nft, or its daemon's user is not root: apt-get install nftables"
               .formatted(name));
     }
-    // Cutting off an address of this machine would also cut off other nodes from one another.
+    // Cutting off an address of this host would also cut off other nodes from one another.
     return others.stream()
         .filter(other -> isOwn(other.address()))
         .findFirst()

@@ -20,7 +20,7 @@ public interface FaultableHost extends Member {
     return daemon().isPresent();
   }
 
-  /// A file for experiments on the machine, beside the daemon's state.
+  /// Returns a file for experiments on the host, beside the daemon's state.
   Path beside(String file) throws IOException;
 
   /// The processes of the daemon, its tasks and its HTTP proxy.
@@ -73,7 +73,7 @@ public interface FaultableHost extends Member {
     DevNode.signal("STOP", processes());
   }
 
-  /// Why the packet filter can't cut the node off from other nodes; empty if it can.
+  /// Returns why the packet filter can't cut the node off from other nodes, or empty if it can.
   default Optional<String> unfiltered(List<? extends Member> others) {
     return Optional.empty();
   }

@@ -20,7 +20,7 @@ public final class SyscallInjector {
 
   private SyscallInjector() {}
 
-  /// Why this user can't trace processes on this machine; empty if that is possible.
+  /// Returns why this user can't trace processes on this host, or empty if the user can.
   public static Optional<String> missing() {
     try {
       return System.getProperty("user.name", "").equals("root")

@@ -61,7 +61,7 @@ public record ManagerEndpoint(String name, Endpoint endpoint, @Nullable TlsFiles
           }
         }
       } catch (IOException e) {
-        // Try the next one.
+        // The loop tries the next manager.
       }
     }
     return Optional.empty();

@@ -42,7 +42,7 @@ public record ProbeNetwork(String name) {
     return findings.stream().filter(each -> each.getCheck().startsWith(name + " to ")).toList();
   }
 
-  /// Removes what [#create] has made; false if there was nothing.
+  /// Removes the objects of [#create]. Returns false if there were none.
   public boolean remove(EngineClient manager) throws IOException {
     manager.deleteIfPresent("/services/" + name);
     return manager.deleteIfPresent("/networks/" + name);

@@ -6,15 +6,15 @@ import dev.skein.node.Daemon;
 import java.io.IOException;
 import java.time.Duration;
 
-/// Tells a shutdown of the machine from a stop of the daemon alone. Both send SIGTERM, so systemd
-/// is asked, which works with any unit.
+/// Tells a shutdown of the host from a stop of the daemon alone. Both send SIGTERM, so systemd is
+/// asked, which works with any unit.
 final class HostShutdown {
 
   private static final Duration ANSWER_LIMIT = Duration.ofSeconds(20);
 
   private HostShutdown() {}
 
-  /// Call this after the signal. Stops the daemon's tasks if the machine shuts down.
+  /// Stops the daemon's tasks if the host shuts down. Call this after the signal.
   static void stopTasksIfDue(Daemon daemon, Interrupts interrupts) throws IOException {
     // Each step has its own time limit.
     interrupts.arm(Long.MAX_VALUE);

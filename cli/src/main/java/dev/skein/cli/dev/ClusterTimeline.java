@@ -30,13 +30,13 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Turns looks at a local cluster into moments. It tells only what `dev ps`, `node ls` and `service
-/// ps` would, so it gives no exercise away. Thread-safe.
+/// Turns polled states of a local cluster into events. It tells no more than `dev ps`, `node ls`
+/// and `service ps`, so it gives no exercise away. Thread-safe.
 final class ClusterTimeline {
   static final int MOMENTS_MAX = 200;
   private static final String REMOVED = "removed";
 
-  /// What is known of a node.
+  /// The last known state of a node.
   private static final class KnownNode {
     final String name;
     boolean isManager;
@@ -72,7 +72,7 @@ final class ClusterTimeline {
 
   private boolean hasListed;
 
-  /// False while it notes what it has found at first, which is no event and gets no sentence.
+  /// This is false during the first poll, whose findings are no events and get no sentence.
   private boolean isTelling;
 
   ClusterTimeline(InstantSource clock) {

@@ -27,7 +27,7 @@ final class DashboardPort {
     Files.writeString(file, Integer.toString(port));
   }
 
-  /// Where a node's daemon serves the page: at a loopback address that no other node has.
+  /// Returns the address at which a node serves the page. No other node has that loopback address.
   static Place at(DevNode node, int port) {
     return node.isIsolated()
         ? new Place(
@@ -58,7 +58,7 @@ final class DashboardPort {
     }
   }
 
-  /// First those that hear a leader. The others can still show the lab.
+  /// Lists the managers, first those that hear a leader. The others can still show the lab.
   private static List<Place> managers(Path root, int port) throws IOException {
     var led = new ArrayList<Place>();
     var leaderless = new ArrayList<Place>();

@@ -53,7 +53,7 @@ final class PortForwarder {
     }
   }
 
-  /// Where a new client may go, in the order of preference.
+  /// Lists the targets for a new client, in the order of preference.
   @FunctionalInterface
   interface Targets {
     List<Place> now() throws IOException;
@@ -158,7 +158,7 @@ final class PortForwarder {
       this.last = first;
     }
 
-    /// False if the flow has ended.
+    /// Sends a datagram. Returns false if the flow has ended.
     synchronized boolean send(byte[] datagram) {
       last = datagram;
       try {

@@ -30,7 +30,7 @@ final class RoutePortLocks implements AutoCloseable {
         reserved.put(port, own.setOption(StandardSocketOptions.SO_REUSEADDR, true));
         return port;
       } catch (BindException e) {
-        // It needs root, or a program listens there, or another cluster has reserved it.
+        // The port needs root, or a program listens there, or another cluster has reserved it.
       }
     }
     throw new FailureException("no port from " + otherwise + " on is free");
@@ -43,7 +43,7 @@ final class RoutePortLocks implements AutoCloseable {
         reserved.put(port, bind(new InetSocketAddress(UNUSED, port), true));
       }
     } catch (IOException e) {
-      // Then no other cluster can choose it either.
+      // No other cluster can choose the port either.
     }
   }
 

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 public record BindImage(String tag, Path source, boolean keepsModes, @Nullable Seeding seeding) {
   public static final String FILE = "file";
 
-  /// What a seed brings to its volume.
+  /// The manifest that a seed brings to its volume.
   ///
   /// @param project the project's directory
   /// @param parts the client's files and folders that services mount, by their paths in the volume

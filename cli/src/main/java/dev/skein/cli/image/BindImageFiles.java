@@ -21,8 +21,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/// The files of a shipment. The same content gives the same image on any machine, so its layer is
-/// not compressed.
+/// The files of a [BindImage]. The same content gives the same image on any computer, so its layer
+/// is not compressed.
 public final class BindImageFiles {
   private static final long BYTES_MAX = 100L << 20;
   private static final int FILES_MAX = 50_000;
@@ -137,7 +137,7 @@ public final class BindImageFiles {
       return;
     }
     if (file.baseName().equals(".git")) {
-      // Git changes it at every command, and each change would replace the tasks.
+      // Git changes the file at every command, and each change would replace the tasks.
       warnings.add(file.path() + " is not shipped");
       return;
     }
@@ -264,7 +264,7 @@ public final class BindImageFiles {
 
   private record Owner(int uid, int gid) {}
 
-  /// The owner matters only if others can't read the file. The rest is the same on any machine.
+  /// The owner matters only if others can't read the file. Other files are the same everywhere.
   private Owner owner(SourceFile file) throws IOException {
     if (!bind.keepsModes() || !SeedManifests.isPrivate(file.mode())) {
       return new Owner(0, 0);

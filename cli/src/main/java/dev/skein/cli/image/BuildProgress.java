@@ -7,7 +7,7 @@ import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 
-/// Shows what builds and uploads are doing: on a terminal in one line that changes, elsewhere line
+/// Shows the progress of builds and uploads: on a terminal in one line that changes, elsewhere line
 /// by line. Thread-safe.
 public final class BuildProgress {
   private static final String CLEAR = "\r\u001b[K";

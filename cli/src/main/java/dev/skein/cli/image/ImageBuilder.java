@@ -66,14 +66,14 @@ public record ImageBuilder(Kind kind, BuilderProgram tool) {
     throw new Missing(String.join(", ", reasons));
   }
 
-  /// No builder will do. The message says of each why.
+  /// No builder works. The message gives each builder's reason.
   public static final class Missing extends IOException {
     Missing(String reasons) {
       super(reasons);
     }
   }
 
-  /// Docker's client may have no daemon, or be pointed at Skein while the machine's own Docker can
+  /// Docker's client may have no daemon, or be pointed at Skein while the computer's own Docker can
   /// build.
   private static @Nullable ImageBuilder working(BuilderProgram tool) throws IOException {
     var kind = Kind.values()[NAMES.indexOf(tool.name())];

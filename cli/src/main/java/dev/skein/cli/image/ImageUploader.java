@@ -97,7 +97,7 @@ public final class ImageUploader {
     return committed;
   }
 
-  /// A layer that is not compressed is compressed on its way to another machine.
+  /// Uploads a blob. An uncompressed layer is compressed on its way to another host.
   private void upload(Blob blob, Meter meter) throws IOException {
     var gzip = blob.mediaType().endsWith(".tar") && !(client.endpoint() instanceof Endpoint.Unix);
     var _ =
@@ -130,7 +130,7 @@ public final class ImageUploader {
             () ->
                 connected()
                     .post("/skein/v1/images", request.build(), StoredImage.getDefaultInstance()));
-    // What has known inputs can be made again, and a single node would warn at each deployment.
+    // An image with known inputs can be rebuilt, and a single node would warn at each deployment.
     image.getWarningsList().stream()
         .filter(warning -> inputs.isEmpty() || !warning.endsWith("no other node can keep one"))
         .forEach(activity::warn);

@@ -15,7 +15,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 
-/// Computes a digest of what an image is made from. Times and owners of files don't count.
+/// Computes a digest of an image's inputs. Times and owners of files don't count.
 final class InputDigest {
   /// A file may change again within the same tick of a coarse clock.
   private static final Duration SETTLED = Duration.ofSeconds(2);
@@ -71,7 +71,7 @@ final class InputDigest {
         digest = Blob.hashed("", () -> Files.newInputStream(file.path())).hex();
       }
     } catch (AccessDeniedException | NoSuchFileException _) {
-      // Whoever needs the file will report it.
+      // The code that needs the file will report the failure.
       return stamp;
     }
     if (file.changed().isBefore(cache.now().minus(SETTLED))) {

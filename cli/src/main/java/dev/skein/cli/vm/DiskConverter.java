@@ -91,7 +91,7 @@ final class DiskConverter {
             }
           });
     } catch (FailureException e) {
-      // Its message is mostly progress.
+      // The exception's message is mostly progress.
       throw errors.isEmpty() ? e : disk.refusal(errors.getLast());
     }
     return target;

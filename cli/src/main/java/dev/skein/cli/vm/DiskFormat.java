@@ -34,7 +34,7 @@ enum DiskFormat {
     this.driver = driver;
   }
 
-  /// Null if the file is no disk, or a raw disk without a partition table.
+  /// Detects a format. Returns null for a file that is no disk, or has no partition table.
   static @Nullable DiskFormat of(FileSlice file) throws IOException {
     var head = file.read(0, HEAD_BYTES);
     if (has(head, 0, "QFI\u00fb")) {

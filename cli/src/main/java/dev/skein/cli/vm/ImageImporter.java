@@ -25,7 +25,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Makes an image of what a file turns out to be. The same file gives the same image.
+/// Detects the type of a file, and makes an image of it. The same file gives the same image.
 public record ImageImporter(
     ImportWorkspace scratch, BuildProgress activity, ImageImport settings, ImageName name) {
   private static final long UNPACKED_BYTES_MAX = BlobStore.UPLOAD_BYTES_MAX;

@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/// The machine that an OVF descriptor describes, in the hardware that Skein offers. Pure.
+/// The VM that an OVF descriptor describes, in the hardware that Skein offers. Pure.
 public final class OvfDescriptor {
   // CIM's resource types.
   private static final String PROCESSOR = "3";
@@ -100,7 +100,7 @@ public final class OvfDescriptor {
     fitBus();
   }
 
-  /// What the descriptor does not say is unset.
+  /// Returns the VM's hardware. A setting that the descriptor lacks is unset.
   public VmSpec hardware() {
     return hardware.build();
   }
@@ -110,7 +110,7 @@ public final class OvfDescriptor {
     return disks;
   }
 
-  /// What was replaced or left out.
+  /// Names the hardware that was replaced or left out.
   public List<String> warnings() {
     return List.copyOf(warnings);
   }
@@ -230,7 +230,7 @@ public final class OvfDescriptor {
             .filter(item -> !parent.isEmpty() && item.text("InstanceID").equals(parent))
             .findFirst();
     if (controller.isEmpty()) {
-      // Xen's exports name none, as Xen always emulates IDE.
+      // Xen's exports name no controller, because Xen always emulates IDE.
       return system.text("VirtualSystemType").matches("(hvm|xen)-.*")
           ? DiskBus.DISK_BUS_IDE
           : replaced("disk controller", "", DiskBus.DISK_BUS_SATA);
@@ -388,7 +388,7 @@ public final class OvfDescriptor {
     return allowed;
   }
 
-  /// 0 for "".
+  /// Parses a number, and returns 0 for "".
   private static long number(String what, String text) {
     if (!text.matches("[0-9]{0,18}")) {
       throw new IllegalArgumentException("%s, \"%.80s\", is no whole number".formatted(what, text));

@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Tells from the names in a tar archive what it is: an OVA, an export of LXC or Incus, or a plain
-/// root file system.
+/// Detects by the names in a tar archive whether it is an OVA, an export of LXC or Incus, or a
+/// plain root file system.
 final class TarTypeDetector {
   private static final int MEMBERS_MAX = 10_000;
   private static final String BACKUP = "backup/container/rootfs/";
@@ -47,7 +47,7 @@ final class TarTypeDetector {
             .forEach(marks::add);
         hasOtherFiles |= !BESIDE_ROOTFS.contains(name.split("/", 2)[0]);
         var base = name.substring(name.lastIndexOf('/') + 1);
-        // macOS adds a file `._NAME` to each.
+        // macOS adds a file `._NAME` for each file.
         if (count < MEMBERS_MAX
             && name.length() < 512
             && !base.isEmpty()

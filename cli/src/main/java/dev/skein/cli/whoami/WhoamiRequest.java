@@ -78,7 +78,7 @@ record WhoamiRequest(
         return value;
       }
     } catch (NumberFormatException e) {
-      // Reported below.
+      // The failure is reported below.
     }
     throw new MalformedException(name + "=" + text + " must be a whole number from 0 to " + most);
   }

@@ -22,12 +22,12 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Finds out who holds a token, link or session. A manager that can't prove with the leader that it
-/// knows all revocations accepts none. Thread-safe.
+/// Identifies the holder of a token, link or session. A manager accepts none of these unless it can
+/// prove with the leader that it knows all revocations. Thread-safe.
 public final class Authenticator {
   private static final String BEARER = "Bearer";
 
-  /// Why a principal may not go on.
+  /// The reason why a principal's access ends.
   public enum End {
     ENDED("the login has expired or was revoked"),
     CHANGED("the user's rights have changed"),
@@ -44,7 +44,7 @@ public final class Authenticator {
     }
   }
 
-  /// See [#watch].
+  /// A subscription that [#watch] returns.
   @FunctionalInterface
   public interface Subscription extends AutoCloseable {
     @Override
@@ -68,14 +68,14 @@ public final class Authenticator {
     open = new StreamRevoker(node, localState, clock);
   }
 
-  /// The token in an `Authorization` header; null if that is absent or of another scheme.
+  /// Returns the token in an `Authorization` header, or null if it is absent or of another scheme.
   public static @Nullable String bearer(String authorization) {
     var words = authorization.strip().split("\\s+", 2);
     return words[0].equalsIgnoreCase(BEARER) ? (words.length == 2 ? words[1] : "") : null;
   }
 
-  /// The user whose token the header has, "" for an admin, or null unless this manager knows the
-  /// token. Doesn't block, and is no login.
+  /// Returns the user whose token the header has, "" for an admin, or null unless this manager
+  /// knows the token. Doesn't block, and is not a login.
   public @Nullable String holder(String authorization) {
     var text = bearer(authorization);
     var credential = text == null ? null : Credential.parse(text);
@@ -90,8 +90,8 @@ public final class Authenticator {
     return Principals.has(principal, UserRole.USER_ROLE_ADMIN) ? "" : principal.getUser();
   }
 
-  /// Checks what a client has shown. Blocks. The limit of failures never refuses a valid secret,
-  /// so a stranger at the same address locks nobody out.
+  /// Checks a client's credential. Blocks. The limit of failures never refuses a valid secret, so
+  /// an attacker at the same address locks nobody out.
   ///
   /// @param address the client's
   /// @throws ApiException 401, 429 after too many failures, or 503 if this manager can't tell
@@ -144,7 +144,7 @@ public final class Authenticator {
     return principal;
   }
 
-  /// Tells a listener once when a token's principal may not go on, until the subscription is
+  /// Tells a listener once when the access of a token's principal ends, until the subscription is
   /// closed. The listener must not block.
   public Subscription watch(Principal principal, Consumer<End> listener) {
     return open.add(principal, listener);

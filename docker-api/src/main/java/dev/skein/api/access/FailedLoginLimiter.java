@@ -13,7 +13,7 @@ import java.util.Map;
 final class FailedLoginLimiter {
   static final int FAILURES_MAX = 10;
 
-  /// Further addresses count as one.
+  /// The maximum number of tracked addresses. Further addresses count as one.
   static final int ADDRESSES_MAX = 4_096;
 
   private static final Duration WINDOW = Duration.ofMinutes(1);

@@ -28,7 +28,7 @@ final class LocalState {
   private final AtomicLong rounds = new AtomicLong();
   private volatile Instant provenAt = Instant.EPOCH;
 
-  /// Why the last round failed. Guarded by this.
+  /// The reason why the last round failed. Guarded by this.
   private @Nullable String failure;
 
   LocalState(LocalNode node, Channel leader, InstantSource clock) {
@@ -37,7 +37,7 @@ final class LocalState {
     this.clock = clock;
   }
 
-  /// The state as it is; it may lag.
+  /// Returns the local state, which may lag.
   ClusterState state() {
     var state = node.replica();
     if (state == null) {
@@ -47,13 +47,13 @@ final class LocalState {
     return state;
   }
 
-  /// When the state was last known to be the latest.
+  /// Returns when the state was last known to be the latest.
   Instant provenAt() {
     return provenAt;
   }
 
-  /// A state with all changes that were acknowledged before this call. Callers that wait at the
-  /// same time share one question, so the leader has at most one from each manager.
+  /// Returns a state with all changes that were acknowledged before this call. Callers that wait at
+  /// the same time share one query, so the leader has at most one from each manager.
   ///
   /// @throws ApiException 503 without a leader
   ClusterState latest() throws InterruptedException {
@@ -63,7 +63,7 @@ final class LocalState {
       if (rounds.get() == begunBefore) {
         rounds.incrementAndGet();
         failure = "it was interrupted";
-        // Other callers wait for it too, so this one's departure must not cancel it.
+        // Other callers wait for the query too, so this caller's cancellation must not cancel it.
         var own = Context.ROOT.attach();
         try {
           failure = catchUp();

@@ -14,7 +14,7 @@ import io.grpc.StatusException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/// Logs browsers in and out, and records it in the audit log. Blocks. Thread-safe.
+/// Logs browsers in and out, and records both in the audit log. Blocks. Thread-safe.
 ///
 /// @param control connects to the leader
 public record SessionLogin(

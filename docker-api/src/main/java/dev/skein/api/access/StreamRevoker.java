@@ -22,14 +22,14 @@ import org.slf4j.LoggerFactory;
 /// Ends the streams of principals whose token or rights end. Its threads run only while a stream is
 /// open. Thread-safe.
 final class StreamRevoker {
-  /// How long a manager that can't reach the leader keeps streams open. Outlasts an election.
+  /// How long a manager that can't reach the leader keeps streams open. This outlasts an election.
   static final Duration UNPROVEN_MAX = Duration.ofSeconds(15);
 
   private static final Logger LOG = LoggerFactory.getLogger(StreamRevoker.class);
   private static final Duration PROOF_INTERVAL = Duration.ofSeconds(3);
   private static final long LOOK_MILLISECONDS = 250;
 
-  /// Keeps a burst of commits from costing a look each.
+  /// The pause between checks, so that a burst of commits does not cost one check each.
   private static final Duration PAUSE = Duration.ofMillis(20);
 
   private record Open(Principal principal, Consumer<End> listener) {}

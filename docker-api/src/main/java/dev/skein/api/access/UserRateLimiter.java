@@ -8,7 +8,7 @@ import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.Map;
 
-/// Limits acts that change no workload but fill the audit log, for each user but admins.
+/// Limits, for each user but admins, the actions that change no workload but fill the audit log.
 /// Thread-safe.
 public final class UserRateLimiter {
   private final String acts;
@@ -23,7 +23,7 @@ public final class UserRateLimiter {
     this.clock = clock;
   }
 
-  /// Counts an act.
+  /// Counts an action.
   ///
   /// @throws ApiException 429 if the user has none left in this minute
   public synchronized void take(Principal principal) {

@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
 
-/// The daemon's machine, read once.
+/// The facts about the daemon's host, read once.
 ///
 /// @param operatingSystem its full name, as in `Debian GNU/Linux 13 (trixie)`
 /// @param processors available to this process

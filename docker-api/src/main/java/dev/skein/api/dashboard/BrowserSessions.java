@@ -129,7 +129,8 @@ final class BrowserSessions {
       }
     } else {
       try (var _ = lab.watch(() -> socket.close(CHANGED, "there is a leader again"))) {
-        // Watches of its own, so that it neither gets other tabs' answers nor gives them refusals.
+        // The tab gets its own watches, so that it neither gets other tabs' responses nor gives
+        // them refusals.
         serve(socket, admin, lab, watches.unshared());
       }
     }

@@ -10,8 +10,8 @@ import dev.skein.api.http.Response;
 import dev.skein.api.operation.Reply;
 import org.jspecify.annotations.Nullable;
 
-/// A whole answer to a call of the page. Its messages lack their beginning, which has the call's
-/// id, so that tabs can share them.
+/// A complete response to a call of the page. Its messages lack their prefix with the call's id, so
+/// that tabs can share them.
 record CallResponse(int status, JsonElement body) {
   static CallResponse of(Response response) {
     return switch (response) {
@@ -38,7 +38,8 @@ record CallResponse(int status, JsonElement body) {
     return message("Body", body.toString());
   }
 
-  /// The message for a tab that has the earlier answer; null if it needs the [#whole] one.
+  /// Returns the message for a tab that has the earlier response, or null if it needs the [#whole]
+  /// one.
   @Nullable ByteString since(CallResponse earlier) {
     if (status != 200
         || earlier.status != 200

@@ -79,7 +79,7 @@ public final class Dashboard implements Closeable {
     return replica == null ? 0 : replica.index();
   }
 
-  /// A server of the page and the API for the API port. It does not listen yet.
+  /// Returns a server of the page and the API for the API port. It does not listen yet.
   public HttpServer publicServer() {
     return server(host -> node.apiNames().contains(host));
   }
@@ -90,7 +90,7 @@ public final class Dashboard implements Closeable {
     return new HttpServer(config.limits(), handler, headers, logins::holder);
   }
 
-  /// Where a browser finds the page.
+  /// Returns the URL at which a browser finds the page.
   ///
   /// @throws ApiException if the build has no page, or its port can't be opened
   public String url(boolean onLoopback) {

@@ -10,8 +10,8 @@ import dev.skein.model.LetterCase;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
-/// What a listener with the page answers: files, sessions and the WebSocket, and else the API. It
-/// refuses requests that another site has made a browser send.
+/// Handles requests on a listener with the page: files, sessions and the WebSocket, and else the
+/// API. Refuses requests that another website has made a browser send.
 record DashboardHandler(
     Predicate<String> isOwnName, PageFiles files, BrowserSessions browsers, Responder api)
     implements Responder {
@@ -27,7 +27,7 @@ record DashboardHandler(
     if (isSession || isLive || head.headers().contains("Origin")) {
       requireOrigin(head);
     } else if (head.isSecure() && head.headers().contains("Authorization")) {
-      // No other site has a token, and programs may reach the listener through any tunnel.
+      // No other website has a token, and programs may reach the listener through any tunnel.
       return api.answer(head, body);
     }
     var cookie = cookieName(head);

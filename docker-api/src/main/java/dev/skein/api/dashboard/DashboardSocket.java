@@ -24,13 +24,13 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 
 /// The calls, streams and watches on the WebSocket of one logged-in tab. Each call has a thread,
-/// and one more sends what is new in the watches.
+/// and one more thread sends the watches' updates.
 final class DashboardSocket {
   private static final int CALLS_MAX = 64;
   private static final int WATCHES_MAX = 32;
   private static final int CALLS_PER_SECOND_MAX = 200;
 
-  /// Their answers depend on the caller's rights alone, so different users can share them.
+  /// The paths whose responses depend only on the caller's rights, so that users can share them.
   private static final Pattern IMPERSONAL = Pattern.compile("/skein/v1/(views/|usage(\\?|$))");
 
   private record Running(Context.CancellableContext context, StreamInput input) {}
@@ -48,7 +48,7 @@ final class DashboardSocket {
   private final Semaphore room = new Semaphore(CALLS_MAX);
   private final Semaphore news = new Semaphore(0);
 
-  // Owned by the thread that receives.
+  // These counters are owned by the receiving thread.
   private long second;
   private int callsInSecond;
 
@@ -59,7 +59,7 @@ final class DashboardSocket {
     this.watches = watches;
   }
 
-  /// Returns when the socket is closed.
+  /// Serves the socket until it is closed.
   ///
   /// @throws ApiException for a message that names no call
   void serve() throws IOException, InterruptedException {
@@ -151,7 +151,7 @@ final class DashboardSocket {
     }
   }
 
-  /// Sends all messages of the answer but the last, which it returns.
+  /// Sends all messages of the response but the last, which it returns.
   private ByteString carry(int id, Response response, Running open) {
     Response.Dialogue stream;
     switch (response instanceof Response.Indexed indexed ? indexed.answer() : response) {

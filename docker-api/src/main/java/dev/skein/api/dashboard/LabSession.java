@@ -21,8 +21,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// An admin's tab on a manager of a local cluster that hears no leader. Nobody can confirm its
-/// session then, so it may use nothing but the lab, which shows the loss of the quorum and can end
+/// An admin's tab on a manager of a local cluster that has no leader. The session can't be
+/// confirmed then, so the tab may use only the lab, which shows the loss of the quorum and can end
 /// it. Thread-safe.
 final class LabSession implements Responder {
   private static final Pattern LAB = Pattern.compile("/skein/v1/lab(/[a-z0-9-]+)*");
@@ -43,7 +43,8 @@ final class LabSession implements Responder {
     this.api = api;
   }
 
-  /// The session's admin by this manager's own state; null unless this is such a tab now.
+  /// Returns the session's admin by this manager's own state, or null unless this is a lab session
+  /// now.
   @Nullable Principal admin() {
     var pulse = monitor.pulse();
     var credential = Credential.parse(session);
@@ -75,8 +76,8 @@ final class LabSession implements Responder {
     }
   }
 
-  /// Runs `end` when the tab is to connect again, but not before the call that may have brought the
-  /// leader back has its answer.
+  /// Runs `end` when the tab is to reconnect, but not before the call that may have brought the
+  /// leader back has its response.
   Authenticator.Subscription watch(Runnable end) {
     var watcher =
         Thread.startVirtualThread(

@@ -43,7 +43,7 @@ final class PageFiles {
     }
   }
 
-  /// Null if the path names no file.
+  /// Returns the response with a file, or null if the path names no file.
   @Nullable Response answer(String path, RequestHead head) throws IOException {
     if (path.equals("/")) {
       require();

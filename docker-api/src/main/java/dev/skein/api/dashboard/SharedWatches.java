@@ -24,7 +24,7 @@ final class SharedWatches {
   private static final long TICK_NANOS = 25_000_000;
   private static final long LEADER_CHECK_MS = 250;
 
-  /// Loads and ages change without a commit.
+  /// The refresh interval, since loads and ages change without a commit.
   private static final long REFRESH_MS = 5_000;
 
   /// How long a call may wait for an election before its tabs are told.
@@ -53,7 +53,7 @@ final class SharedWatches {
     this.millis = millis;
   }
 
-  /// Another one, which shares no call with this one.
+  /// Returns another instance, which shares no call with this instance.
   SharedWatches unshared() {
     return new SharedWatches(index, readiness, millis);
   }
@@ -93,7 +93,7 @@ final class SharedWatches {
     }
   }
 
-  /// Null while this manager hears a leader.
+  /// Returns the Raft problem, or null while this manager hears from a leader.
   @Nullable String raftProblem() {
     for (var check : readiness.get()) {
       if (check.name().equals("raft") && check.problem() != null) {
@@ -135,7 +135,8 @@ final class SharedWatches {
     private boolean isCalling;
     private long calledAt;
 
-    /// Ends before the answer is published, so that no refusal can replace that.
+    /// This flag is cleared before the response is published, so that no refusal can replace the
+    /// response.
     private boolean isWaiting;
 
     private Watch(Topic topic, Supplier<Response> call) {
@@ -147,7 +148,7 @@ final class SharedWatches {
       return latest.get();
     }
 
-    /// Has the call repeated at once, unless it has an interval.
+    /// Repeats the call at once, unless it has an interval.
     void refresh() {
       synchronized (SharedWatches.this) {
         isWanted |= topic.everySeconds() == 0;

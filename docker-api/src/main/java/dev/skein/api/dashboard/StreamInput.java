@@ -5,7 +5,7 @@ import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
 import java.util.Base64;
 
-/// What a tab sends into a stream. Thread-safe.
+/// The input that a tab sends into a stream. Thread-safe.
 final class StreamInput implements Response.Source {
   private static final int UNREAD_BYTES_MAX = 1 << 20;
 

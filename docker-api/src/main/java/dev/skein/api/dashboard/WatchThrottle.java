@@ -8,10 +8,10 @@ final class WatchThrottle {
   private static final long GAP_MIN_MS = 200;
   private static final long QUIET_MS = 500;
 
-  /// The pause that a millisecond of calls costs.
+  /// The milliseconds of pause that each millisecond of calls costs.
   private static final long PRICE = 20;
 
-  /// How much of a pause can be saved up, so that the few commits of one change cost none.
+  /// The pause that can be saved up, so that the few commits of one change cause no pause.
   private static final long CREDIT_MS = 3_000;
 
   private static final long NEVER = Long.MIN_VALUE / 2;
@@ -23,7 +23,7 @@ final class WatchThrottle {
   private long spentUntil = NEVER;
   private long paidAt = NEVER;
 
-  /// Whether to repeat the calls now. Ask it many times a second.
+  /// Whether to repeat the calls now. Call this many times a second.
   boolean isDue(long replicaIndex, long now) {
     if (now - changedAt >= QUIET_MS) {
       paidAt = NEVER;
@@ -45,7 +45,7 @@ final class WatchThrottle {
     return now < paidAt;
   }
 
-  /// Notes a call that has just ended. Calls that overlap count once.
+  /// Records a call that has just ended. Calls that overlap count once.
   void spent(long from, long now) {
     var cost = PRICE * (now - Math.max(from, spentUntil));
     spentUntil = now;

@@ -67,7 +67,7 @@ import java.util.random.RandomGenerator;
 public final class OperationTable {
   private OperationTable() {}
 
-  /// The routes of one daemon.
+  /// Returns the endpoints of one daemon.
   ///
   /// @param control connects to the leader's control API from any manager
   /// @param random generates names for unnamed services

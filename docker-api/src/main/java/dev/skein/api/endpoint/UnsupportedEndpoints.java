@@ -30,7 +30,7 @@ final class UnsupportedEndpoints {
 
   private UnsupportedEndpoints() {}
 
-  /// To follow all other operations, as some of these match any path below theirs.
+  /// These operations must follow all others, as some of them match any path below their own.
   static List<Operation<?, ?>> operations() {
     return List.of(
         // Without these five, Docker's client would say that the container doesn't exist.

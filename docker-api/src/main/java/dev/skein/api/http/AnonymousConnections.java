@@ -9,21 +9,21 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The connections of a server that anybody may reach. Those without a valid token or session give
-/// way to new ones, so they lock nobody out. Owned by the event loop.
+/// The connections of a server that anybody may reach. Those without a valid token or session are
+/// closed to make room for new connections, so they lock nobody out. Owned by the event loop.
 final class AnonymousConnections {
 
-  /// Enough for a login.
+  /// The body size limit for anonymous requests, which is enough for a login.
   static final int BODY_BYTES_MAX = 16 << 10;
 
   static final int USER_CONNECTIONS_MAX = 64;
 
-  private static final AttributeKey<Boolean> IS_STRANGER = AttributeKey.valueOf("stranger");
+  private static final AttributeKey<Boolean> IS_ANONYMOUS = AttributeKey.valueOf("stranger");
 
-  /// Whose share a connection counts toward.
+  /// The user whose share a connection counts toward.
   private static final AttributeKey<String> USER = AttributeKey.valueOf("user");
 
-  /// The oldest first.
+  /// The connections, oldest first.
   private final Set<Channel> connections = new LinkedHashSet<>();
 
   void add(Channel connection) {
@@ -32,7 +32,7 @@ final class AnonymousConnections {
     connection.closeFuture().addListener(_ -> connections.remove(connection));
   }
 
-  /// Notes whose request has arrived. False if that user has no connection left.
+  /// Records the user whose request has arrived. Returns false if that user has no connection left.
   ///
   /// @param user null without a valid token, and empty for one whose connections are not limited
   boolean admit(Channel connection, @Nullable String user) {
@@ -47,16 +47,17 @@ final class AnonymousConnections {
     return connections.stream().filter(each -> user.equals(each.attr(USER).get())).count();
   }
 
-  /// Any thread may call it.
+  /// Marks a connection as anonymous or not. Any thread may call this.
   static void mark(Channel connection, boolean isStranger) {
-    connection.attr(IS_STRANGER).set(isStranger);
+    connection.attr(IS_ANONYMOUS).set(isStranger);
   }
 
   static boolean has(Channel connection) {
-    return Boolean.TRUE.equals(connection.attr(IS_STRANGER).get());
+    return Boolean.TRUE.equals(connection.attr(IS_ANONYMOUS).get());
   }
 
-  /// Closes the oldest stranger of the address that has the most; false if there is none.
+  /// Closes the oldest anonymous connection of the address that has the most. Returns false if
+  /// there is none.
   boolean closeOne() {
     var all = connections.stream().filter(AnonymousConnections::has).toList();
     var counts =
@@ -65,7 +66,7 @@ final class AnonymousConnections {
     var oldest = all.stream().max(Comparator.comparing(each -> counts.get(network(each))));
     if (oldest.isPresent()) {
       connections.remove(oldest.get());
-      // Past the handlers: that of TLS would wait for the client.
+      // Bypass the handlers, because the TLS handler would wait for the client.
       var _ = oldest.get().pipeline().firstContext().close();
     }
     return oldest.isPresent();

@@ -24,15 +24,16 @@ import java.util.concurrent.TimeUnit;
 /// @param from `pid=123`, or an IP address
 /// @param trust of the listener that has accepted it
 public record ClientIdentity(String user, String from, Trust trust) {
-  /// What a listener grants to a request without a token.
+  /// The access that a listener grants to a request without a token.
   public enum Trust {
-    /// Only `/_ping`.
+    /// Grants only `/_ping`.
     NOBODY,
-    /// Everything, because the socket's permissions or a certificate have admitted the client.
+    /// Grants everything, because the socket's permissions or a certificate have admitted the
+    /// client.
     ADMIN
   }
 
-  /// Of a connection; [Trust#NOBODY] unless its listener sets it.
+  /// A connection's trust, which is [Trust#NOBODY] unless its listener sets it.
   static final AttributeKey<Trust> TRUST = AttributeKey.valueOf("trust");
 
   private static final ClientIdentity UNKNOWN =
@@ -45,12 +46,12 @@ public record ClientIdentity(String user, String from, Trust trust) {
   /// The login id of processes that no login started.
   private static final String NO_LOGIN = "4294967295";
 
-  /// The client of the request that this thread answers.
+  /// Returns the client of the current request.
   public static ClientIdentity current() {
     return CURRENT.get();
   }
 
-  /// Closes the connection of the request that this thread answers. Any thread may run it.
+  /// Returns an action that closes the current request's connection. Any thread may run it.
   public static Runnable hangUp() {
     return HANG_UP.get();
   }
@@ -67,7 +68,7 @@ public record ClientIdentity(String user, String from, Trust trust) {
     }
   }
 
-  /// What limits count as one client: an IPv6 client has a whole /64.
+  /// Returns the network that limits count as one client. An IPv6 client has a whole /64.
   public static String network(InetAddress address) {
     var bytes = address.getAddress();
     return HexFormat.of().formatHex(bytes, 0, Math.min(bytes.length, 8));
@@ -78,8 +79,8 @@ public record ClientIdentity(String user, String from, Trust trust) {
     return Context.current().withValue(CURRENT, this);
   }
 
-  /// The context for a request. Call it on the event loop: a client may hang up at once, and a
-  /// closed connection names nobody.
+  /// Returns the context for a request. Call this on the event loop: a client may hang up at once,
+  /// and a closed connection names nobody.
   static Context context(Channel connection) {
     var known = connection.attr(KNOWN);
     if (known.get() == null) {

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Finds a request's route, with or without a version prefix. Immutable and thread-safe.
+/// Finds a request's endpoint, with or without a version prefix. Immutable and thread-safe.
 public final class EndpointMatcher implements Responder {
   private static final Pattern VERSIONED = Pattern.compile("/v([0-9]+(?:\\.[0-9]+)?)(/.*)");
   private static final int MAX_QUERY_PARAMETERS = 64;

@@ -7,13 +7,13 @@ import java.util.HashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Turns failures into answers with Docker's statuses and wording. Stateless and thread-safe.
+/// Turns failures into responses with Docker's statuses and wording. Stateless and thread-safe.
 public final class ErrorResponses {
   private static final Logger LOG = LoggerFactory.getLogger(ErrorResponses.class);
 
   private ErrorResponses() {}
 
-  /// The answer to a failed request.
+  /// Returns the response to a failed request.
   ///
   /// @param change whether the request makes a change: then 504 says that it may have been made,
   ///     and 503 that it was not

@@ -8,28 +8,28 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// An entry of the route table.
+/// An entry of the endpoint table.
 ///
 /// @param method `GET` also serves `HEAD`
 /// @param segments of the path: a literal, `{name}` for one segment, `{name...}` for one or more
 public record PathPattern(String method, List<String> segments, Handler handler) {
 
   /// Answers a request on its own virtual thread, and may block. {@link ErrorResponses} turns
-  /// exceptions into answers.
+  /// exceptions into responses.
   @FunctionalInterface
   public interface Handler {
     Response handle(Request request) throws Exception;
   }
 
-  /// Parses a route's pattern.
+  /// Parses an endpoint's pattern.
   ///
   /// @param pattern for example `/services/{id}/update`
   public static PathPattern of(String method, String pattern, Handler handler) {
     return new PathPattern(method, List.of(pattern.substring(1).split("/")), handler);
   }
 
-  /// The parameters if this route matches, else null. Segments are decoded after splitting, so that
-  /// names may contain an encoded slash.
+  /// Returns the parameters if this pattern matches, else null. Segments are decoded after
+  /// splitting, so that names may contain an encoded slash.
   @Nullable Map<String, String> match(List<String> path) {
     var parameters = new LinkedHashMap<String, String>();
     var at = 0;

@@ -4,7 +4,7 @@ import io.grpc.Context;
 import io.netty.handler.codec.http.EmptyHttpHeaders;
 import io.netty.handler.codec.http.HttpHeaders;
 
-/// A request's line and header fields, before it is routed.
+/// A request's line and header fields, before it is matched to an endpoint.
 ///
 /// @param headers may hold secrets
 /// @param isSecure whether the request came over TLS
@@ -12,7 +12,7 @@ public record RequestHead(String method, String uri, HttpHeaders headers, boolea
   static final Context.Key<RequestHead> CURRENT =
       Context.keyWithDefault("head", new RequestHead("", "", EmptyHttpHeaders.INSTANCE, false));
 
-  /// The head of the request that this thread answers.
+  /// Returns the head of the current request.
   public static RequestHead current() {
     return CURRENT.get();
   }

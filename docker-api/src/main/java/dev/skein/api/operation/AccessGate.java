@@ -23,10 +23,10 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// Every request passes here on its way to its operation: finds out who asks, checks their access,
-/// and writes the audit log. Thread-safe.
+/// Identifies the caller of every request, checks their access, and writes the audit log, before
+/// the request reaches its operation. Thread-safe.
 public final class AccessGate {
-  /// The outcomes that a call which the daemon repeats has had. The audit log gets each once.
+  /// The past outcomes of a call that the daemon repeats. The audit log gets each outcome once.
   public static final Context.Key<Set<AuditOutcome>> REPEATED = Context.key("repeated");
 
   private final LocalNode node;
@@ -44,20 +44,20 @@ public final class AccessGate {
     refusals = new UserRateLimiter("refused requests", 300, clock);
   }
 
-  /// The current context for requests of a principal that the caller has authenticated. The caller
-  /// must also end them; see [dev.skein.api.access.Authenticator#watch].
+  /// Returns the current context for requests of a principal that the caller has authenticated. The
+  /// caller must also end those requests; see [dev.skein.api.access.Authenticator#watch].
   public static Context as(Principal principal, String address) {
     var client = new ClientIdentity(principal.getUser(), address, ClientIdentity.Trust.NOBODY);
     return client.asCurrent().withValue(PrincipalResolver.GIVEN, principal);
   }
 
-  /// Who has made the request that this thread answers; nobody unless it has passed an
+  /// Returns the current request's principal, which is nobody unless it passed a
   /// [PrincipalResolver].
   public Principal principal() {
     return Principals.CURRENT.get();
   }
 
-  /// The routes that serve the operations, in the same order.
+  /// Returns the endpoints that serve the operations, in the same order.
   public List<PathPattern> routes(List<Operation<?, ?>> operations) {
     return operations.stream().map(this::route).toList();
   }
@@ -100,7 +100,7 @@ public final class AccessGate {
       response = ErrorResponses.answer(e, !declaration.signature().method().equals("GET"));
       entry.failed(e, response);
     }
-    // Before the client can learn the outcome.
+    // Write the record before the client can learn the outcome.
     record(entry.describing(request).setUser(Principals.audited(principal)), declaration.audit());
     return response;
   }

@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
 
-/// All of an [Operation] but its answer.
+/// All parts of an [Operation] except its response.
 public record OperationBuilder<Q extends Message>(
     Signature signature, Body<Q> body, Set<Quirk> quirks, AuditMode audit) {
 
-  /// What every operation must state; see [Operation#operation].
+  /// The parts that every operation must state; see [Operation#operation].
   public record Signature(
       String method, String path, List<String> query, String action, Access access) {}
 
@@ -20,24 +20,24 @@ public record OperationBuilder<Q extends Message>(
   public record Body<Q extends Message>(
       String mediaType, Class<Q> type, Function<ApiRequest<?>, Q> reader) {}
 
-  /// The body is the JSON of this message.
+  /// Declares that the body is the JSON of this message.
   public <M extends Message> OperationBuilder<M> takes(Class<M> type) {
     return takes(type, request -> request.parse(request.json(), type));
   }
 
-  /// The same, for a body that may have further fields or other spellings.
+  /// Declares a JSON body that may have further fields or other spellings.
   public <M extends Message> OperationBuilder<M> takes(
       Class<M> type, Function<ApiRequest<?>, M> reader) {
     return new OperationBuilder<>(signature, new Body<>(Reply.JSON, type, reader), quirks, audit);
   }
 
-  /// The body is an [dev.skein.api.http.Upload].
+  /// Declares that the body is an [dev.skein.api.http.Upload].
   public OperationBuilder<Q> takesBytes(String mediaType) {
     var bytes = new Body<>(mediaType, body.type(), body.reader());
     return new OperationBuilder<>(signature, bytes, quirks, audit);
   }
 
-  /// For released operations of Docker's API only.
+  /// Declares quirks, which only released operations of Docker's API may have.
   public OperationBuilder<Q> forDocker(Quirk... declared) {
     if (signature.path().startsWith("/skein/")) {
       throw new IllegalArgumentException(signature.path() + " must treat all clients alike");
@@ -45,7 +45,7 @@ public record OperationBuilder<Q extends Message>(
     return new OperationBuilder<>(signature, body, Set.of(declared), audit);
   }
 
-  /// Replaces the default.
+  /// Replaces the default audit mode.
   public OperationBuilder<Q> audited(AuditMode how) {
     return new OperationBuilder<>(signature, body, quirks, how);
   }

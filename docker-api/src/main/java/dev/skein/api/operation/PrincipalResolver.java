@@ -17,16 +17,17 @@ import io.grpc.Context;
 import java.util.List;
 import java.util.concurrent.Callable;
 
-/// Finds out who makes a request, before [AccessGate] checks their access. Ends their streams and
-/// uploads when their token or their rights end. Thread-safe.
+/// Identifies a request's caller, before [AccessGate] checks their access. Ends the caller's
+/// streams and uploads when their token or their rights end. Thread-safe.
 public record PrincipalResolver(LocalNode node, Authenticator logins) {
-  /// See [AccessGate#as].
+  /// The principal that [AccessGate#as] sets.
   static final Context.Key<Principal> GIVEN = Context.key("given-principal");
 
-  /// A certificate's subject may be of any length, and gRPC limits the size of headers.
+  /// The length limit of a user, since a certificate's subject has none and gRPC limits header
+  /// sizes.
   private static final int USER_CHARS_MAX = 1024;
 
-  /// The same routes behind this entrance.
+  /// Returns the same endpoints, with this resolver in front of them.
   public List<PathPattern> before(List<PathPattern> routes) {
     return routes.stream()
         .map(route -> new PathPattern(route.method(), route.segments(), http -> admit(route, http)))
@@ -40,7 +41,7 @@ public record PrincipalResolver(LocalNode node, Authenticator logins) {
     var context = Context.current().withValue(Principals.CURRENT, principal);
     var isWatched = given == null && !principal.getTokenId().isEmpty();
     var isUpload = Upload.isCurrent();
-    // A whole answer arrives even if the request has revoked its own token.
+    // A complete response is delivered even if the request has revoked its own token.
     var response = call(context, isWatched && isUpload, () -> route.handler().handle(http));
     return within(context, isWatched, response);
   }

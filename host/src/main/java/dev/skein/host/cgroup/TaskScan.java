@@ -4,8 +4,8 @@ import dev.skein.host.process.ProcessId;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// The traces of a daemon's tasks from one scan of the machine, so that taking over thousands of
-/// tasks needs no scan for each.
+/// The processes of a daemon's tasks from one scan of the host, so that taking over thousands of
+/// tasks needs no scan for each task.
 ///
 /// @param taskIds tasks that have cgroups or marked processes
 /// @param sessions the sessions of all processes; empty where cgroups are enough

@@ -36,7 +36,7 @@ final class TreeInterrupt {
     for (var round = 0; round < ROUNDS_MAX; round++) {
       var members = tree.members();
       var pids = members.stream().map(ProcessStat::pid).collect(Collectors.toSet());
-      // With zombies, whose parents need time to reap them.
+      // The list includes zombies, whose parents need time to reap them.
       var children = ProcFs.processes().stream().filter(it -> pids.contains(it.parent())).toList();
       if (children.isEmpty()) {
         return;

@@ -21,7 +21,7 @@ public final class BindRemount {
 
   private BindRemount() {}
 
-  /// Mounts the node's `source` in place of what the process sees at `target`.
+  /// Mounts the node's `source` in place of the file that the process sees at `target`.
   public static void replace(long pid, Path source, String target)
       throws IOException, InterruptedException {
     // The thread never leaves the container's mount namespace, so it must end.

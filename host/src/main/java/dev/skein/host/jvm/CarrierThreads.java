@@ -65,7 +65,7 @@ public final class CarrierThreads implements AutoCloseable {
     used = processorTimes();
     var still = used.entrySet().stream().filter(before.entrySet()::contains).count();
     var stuck = (int) Math.min(still, scheduler.getMountedVirtualThreadCount());
-    // More than the stuck ones, because the waiting threads may want the same disk.
+    // The pool grows by more than the stuck carriers, because waiting threads may want that disk.
     var wanted = Math.min(CARRIERS_MAX, 2 * stuck);
     if (wanted > present) {
       scheduler.setParallelism(wanted);

@@ -10,7 +10,7 @@ import java.io.IOException;
 /// routed traffic. If another program writes 1, before or after Skein, the host routes freely.
 public final class IpForwarding {
 
-  /// How the links to local clusters begin.
+  /// The names of the links to local clusters begin with this prefix.
   public static final String LOCAL_CLUSTER = "skd";
 
   private static final String SETTING = "net.ipv4.ip_forward";

@@ -11,7 +11,7 @@ public final class BadArchiveException extends IOException {
     this.problem = problem;
   }
 
-  /// What is wrong, for an image that did not come in an archive.
+  /// Describes the damage, for an image that did not come in an archive.
   public String problem() {
     return problem;
   }

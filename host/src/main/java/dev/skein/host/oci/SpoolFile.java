@@ -26,7 +26,7 @@ public final class SpoolFile implements Closeable {
   private static final long BYTES_MAX = 128L << 30;
   private static final int CHUNK_BYTES = 64 << 10;
 
-  /// How often the free space is checked.
+  /// The free space is checked after this many bytes.
   private static final int STEP_BYTES = 32 << 20;
 
   private final FileChannel file;

@@ -35,7 +35,7 @@ public final class SpoolFiles implements Closeable {
       try {
         spool.close();
       } catch (IOException _) {
-        // Nobody needs its bytes any more.
+        // Nobody needs the file's bytes any more.
       }
     }
   }

@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/// A route or a port with `app=http`: its replicas, settings and counters. It stays the same object
-/// while its service has it. Thread-safe.
+/// A route or a port with `app=http`: its replicas, settings and counters. The object stays the
+/// same while its service has the route or port. Thread-safe.
 final class BackendService {
   /// @param route the default instance for a port
   /// @param options the default instance for a route
@@ -31,7 +31,7 @@ final class BackendService {
 
   final String serviceId;
 
-  /// 0 for a route.
+  /// The port's number, or 0 for a route.
   final int port;
 
   final AtomicInteger open = new AtomicInteger();
@@ -46,7 +46,7 @@ final class BackendService {
   final LatencyHistogram latency = new LatencyHistogram();
   volatile Settings settings;
 
-  /// The table has lost it. Requests that are under way still get their answers.
+  /// Whether the table has dropped this backend. Requests under way still get their responses.
   volatile boolean removed;
 
   private final AtomicLongArray answers = new AtomicLongArray(STATUS_CLASSES);
@@ -72,7 +72,7 @@ final class BackendService {
     answers.incrementAndGet(Math.min(status / 100, STATUS_CLASSES) - 1);
   }
 
-  /// Null for a route that was never used.
+  /// Returns the counters, or null for a route that was never used.
   @Nullable HttpCounters counters() {
     var counts = IntStream.range(0, STATUS_CLASSES).mapToObj(answers::get).toList();
     if (port == 0
@@ -87,7 +87,7 @@ final class BackendService {
         .setPort(port)
         .setOpenConnections(open.get())
         .setConnections(connections.sum())
-        // The sum of an adder is no snapshot.
+        // The sum of an adder is not an atomic snapshot.
         .setActive(Math.max(0, active.sum()))
         .setHeld(held.get())
         .setRequests(requests.sum())

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /// A client's connection, whatever its protocol. It is the last handler of its pipeline.
 final class ClientConnection extends ChannelInboundHandlerAdapter {
-  /// What a connection speaks after its [ProtocolDetector].
+  /// The protocol that a connection speaks after its [ProtocolDetector].
   interface Protocol {
     /// Enforces the time limits.
     void check(long nowNanos);
@@ -28,15 +28,15 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     void end();
   }
 
-  /// How long input is discarded after the last answer. Closing with unread bytes would send a
-  /// reset, which could overtake the answer.
+  /// How long input is discarded after the last response. Closing with unread bytes would send a
+  /// reset, which could overtake the response.
   private static final long LINGER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /// How long an idle client keeps a connection whose socket has stopped listening. A client that
-  /// is in use sends a request sooner, and its answer tells it to leave.
+  /// How long an idle client keeps a connection whose socket has stopped listening. An active
+  /// client sends a request sooner, and the response tells it to leave.
   private static final long LEAVE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /// For the TLS handshake, and for the head of a request to a route.
+  /// The timeout for the TLS handshake, and for the head of a request to a route.
   static final long HEAD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   final HttpLoop loop;
@@ -44,9 +44,9 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
   final ConnectionAddresses origin;
   final ClientState client;
   final Quota.Share share;
-  private final HttpListener door;
+  private final HttpListener listener;
 
-  /// Null at the ports of the routes.
+  /// The port with `app=http`, or null at the ports of the routes.
   private @Nullable BackendService port;
 
   private @Nullable Protocol protocol;
@@ -58,13 +58,13 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
 
   ClientConnection(
       HttpLoop loop,
-      HttpListener door,
+      HttpListener listener,
       StreamSocket accepted,
       ConnectionAddresses origin,
       @Nullable BackendService port,
       Quota.Share share) {
     this.loop = loop;
-    this.door = door;
+    this.listener = listener;
     this.origin = origin;
     this.port = port;
     this.share = share;
@@ -77,20 +77,20 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
   void start() {
     loop.connections.add(this);
     var _ = socket.closeFuture().addListener(_ -> closed());
-    handshaking = port == null && loop.table.servesTlsAt(door.address.getPort());
+    handshaking = port == null && loop.table.servesTlsAt(listener.address.getPort());
     socket.start(
         null, handshaking ? new ProtocolDetector.Tls(this) : new ProtocolDetector(this), this);
   }
 
-  /// Puts the protocol's handlers in the place of the greeting, which passes on its bytes.
-  void speak(Protocol next, ChannelHandler greeting, ChannelHandler... handlers) {
+  /// Replaces the protocol detector, which passes on its bytes, with the protocol's handlers.
+  void switchProtocol(Protocol next, ChannelHandler detector, ChannelHandler... handlers) {
     protocol = next;
     handshaking = false;
     var own = socket.pipeline().context(this).name();
     for (var handler : handlers) {
       socket.pipeline().addBefore(own, null, handler);
     }
-    socket.pipeline().remove(greeting);
+    socket.pipeline().remove(detector);
   }
 
   /// The port with `app=http`, which may have passed to another service; null for the routes.
@@ -101,7 +101,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     return port;
   }
 
-  /// The links for this client's next request.
+  /// Returns the upstream pool for this client's next request.
   ///
   /// @param own whether the replica will tie a link to the client; it holds for all later requests
   UpstreamPool links(boolean own) {
@@ -113,7 +113,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
 
   /// Whether the client should open another connection for its further requests.
   boolean isLeaving() {
-    return door.isClosed() || hasLostPort();
+    return listener.isClosed() || hasLostPort();
   }
 
   private boolean hasLostPort() {
@@ -125,7 +125,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     return finished;
   }
 
-  /// Notes that a request has ended.
+  /// Records that a request has ended.
   void used() {
     idleSinceNanos = loop.now();
   }
@@ -142,12 +142,12 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         || Math.min(idle, nowNanos - stayingNanos) > LEAVE_NANOS;
   }
 
-  /// The proxy's own answer.
+  /// Returns the proxy's own error response.
   FullHttpResponse error(HttpResponseStatus status, @Nullable HttpRequest request) {
     return port == null ? ErrorPages.error(status, request) : HttpRules.error(status);
   }
 
-  /// Counts a request that was refused before its target was known.
+  /// Counts a request that was refused before its backend was known.
   void refused(String reason, HttpResponseStatus status) {
     if (port == null) {
       loop.quota.refused(reason);
@@ -157,7 +157,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
   }
 
   void check(long nowNanos) {
-    if (!door.isClosed()) {
+    if (!listener.isClosed()) {
       stayingNanos = nowNanos;
     }
     if (ownLinks != null) {
@@ -216,7 +216,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     } else if (event instanceof SslHandshakeCompletionEvent handshake) {
       handshaking = false;
       if (handshake.isSuccess()) {
-        // In TLS 1.3 the client has the last word, and Nagle's algorithm holds its request back.
+        // In TLS 1.3 the client ends the handshake, and Nagle's algorithm holds its request back.
         socket.acknowledge();
       } else {
         loop.quota.refused("handshake");

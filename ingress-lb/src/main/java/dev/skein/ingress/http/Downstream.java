@@ -5,17 +5,17 @@ import java.util.ArrayDeque;
 
 /// The side of an exchange at which the request arrives.
 interface Downstream extends ExchangeEnd {
-  /// What has arrived after the head: parts of the body, bytes after an upgrade, later requests,
+  /// Returns the input after the head: parts of the body, bytes after an upgrade, later requests,
   /// and the event for the input's end.
   ArrayDeque<Object> input();
 
-  /// Queues an answer with a status below 200.
+  /// Queues a response with a status below 200.
   void interim(HttpResponse response);
 
-  /// Goes on after the whole answer.
+  /// Continues after the complete response.
   void answered();
 
-  /// Breaks the exchange off so that the client notices it.
+  /// Aborts the exchange so that the client notices.
   ///
   /// @param unprocessed whether the client may safely repeat the request
   void abort(boolean unprocessed);

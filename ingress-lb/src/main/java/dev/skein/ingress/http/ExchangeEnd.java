@@ -4,7 +4,7 @@ import io.netty.handler.codec.http.HttpMessage;
 
 /// One end of an [Exchange]: an HTTP/1.1 connection or an HTTP/2 stream.
 interface ExchangeEnd {
-  /// Queues the head of a request or of a final answer.
+  /// Queues the head of a request or of a final response.
   ///
   /// @param last whether it has neither a body nor trailers; an empty last part still follows
   void begin(HttpMessage head, boolean last);
@@ -12,7 +12,7 @@ interface ExchangeEnd {
   /// Queues a part of the body, or bytes after an upgrade, and releases it.
   void send(Object part);
 
-  /// When this becomes true again, the side calls [Exchange#advance].
+  /// Whether this end is writable. When it becomes writable again, it calls [Exchange#advance].
   boolean isWritable();
 
   /// Lets the peer send more, or stops it.

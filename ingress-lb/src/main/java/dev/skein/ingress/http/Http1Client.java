@@ -46,7 +46,7 @@ final class Http1Client extends ChannelInboundHandlerAdapter
     this.socket = connection.socket;
   }
 
-  void start(ChannelHandler greeting) {
+  void start(ChannelHandler detector) {
     decoder = new Decoder();
     var encoder =
         new HttpResponseEncoder() {
@@ -55,14 +55,14 @@ final class Http1Client extends ChannelInboundHandlerAdapter
             return HttpRules.hasNoBody(exchange == null ? null : exchange.request, response);
           }
         };
-    connection.speak(this, greeting, decoder, encoder, this);
+    connection.switchProtocol(this, detector, decoder, encoder, this);
   }
 
-  void tunnel(ChannelHandler greeting, BackendService target) {
+  void tunnel(ChannelHandler detector, BackendService target) {
     var request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.CONNECT, "");
     var tunnel = new Exchange(connection, this, request);
     exchange = tunnel;
-    connection.speak(this, greeting, this);
+    connection.switchProtocol(this, detector, this);
     tunnel.sendTo(target);
   }
 

@@ -78,7 +78,7 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
     }
   }
 
-  /// Returns whether the resting link is closed.
+  /// Closes the idle connection if it is stale, and returns whether it is closed.
   boolean closeIfStale(long nowNanos) {
     if (nowNanos - restingSinceNanos > UpstreamPool.IDLE_NANOS_MAX) {
       close();
@@ -170,7 +170,7 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out)
         throws Exception {
       if (exchange == null) {
-        // Bytes that nobody asked for must not begin the next client's answer.
+        // Unrequested bytes must not begin the next client's response.
         in.skipBytes(in.readableBytes());
         close();
       } else {

@@ -49,7 +49,7 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
     connection.share.lend();
   }
 
-  void start(ChannelHandler greeting) {
+  void start(ChannelHandler detector) {
     // Heads and acknowledgements have no flow control, so a client that reads none is not read.
     var pacer =
         new ChannelInboundHandlerAdapter() {
@@ -58,7 +58,7 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
             socket.config().setAutoRead(socket.isWritable() || connection.isFinished());
           }
         };
-    connection.speak(this, greeting, codec, pacer);
+    connection.switchProtocol(this, detector, codec, pacer);
   }
 
   @Override

@@ -24,8 +24,8 @@ import io.netty.handler.codec.http2.UniformStreamByteDistributor;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// What the HTTP/2 connections to clients and to replicas have in common. A stream's window opens
-/// only as fast as the other side of its exchange takes the bytes.
+/// The common base of the HTTP/2 connections to clients and to replicas. A stream's window opens
+/// only as fast as the other end of its exchange takes the bytes.
 abstract class Http2Endpoint<S extends Http2Endpoint<S>.Stream> extends Http2EventAdapter {
   static final int STREAMS_MAX = 128;
   private static final int STREAM_WINDOW_BYTES = 256 * 1024;
@@ -63,7 +63,7 @@ abstract class Http2Endpoint<S extends Http2Endpoint<S>.Stream> extends Http2Eve
   abstract void headers(Http2Stream stream, Http2Headers headers, boolean last)
       throws Http2Exception;
 
-  /// The connection is about to be closed because of this error.
+  /// Reports the error for which the connection is about to be closed.
   abstract void failed(Http2Exception cause);
 
   final ChannelHandlerContext context() {

@@ -25,7 +25,7 @@ import java.util.concurrent.TimeUnit;
 /// An HTTP/2 connection without TLS to a replica. Streams wait for the replica's settings, so none
 /// is sent beyond its limit.
 final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
-  /// More than all streams can have unread, so that a slow client stalls no other.
+  /// This window exceeds what all streams can have unread, so that a slow client stalls no other.
   private static final int WINDOW_BYTES = 1 << 30;
 
   private static final long SETTINGS_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -145,7 +145,7 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
     private boolean answering;
     private boolean declined;
 
-    /// Of the declared length; negative without one.
+    /// The bytes still missing from the declared length, or negative if no length was declared.
     private long missingBytes = -1;
 
     @Override
@@ -200,7 +200,7 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
     @Override
     void data(ByteBuf data, boolean last) {
       missingBytes -= data.readableBytes();
-      // A copy, because a slice would keep the bytes of other streams for a slow client.
+      // Copy the data, because a slice would keep the bytes of other streams for a slow client.
       var copy = socket.alloc().buffer(data.readableBytes()).writeBytes(data);
       part(last ? new DefaultLastHttpContent(copy) : new DefaultHttpContent(copy));
       advance();

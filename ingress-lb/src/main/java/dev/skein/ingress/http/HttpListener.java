@@ -11,9 +11,10 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/// A listening socket. The first event loop accepts, and all take turns at the connections.
+/// A listening socket. The first event loop accepts, and all loops take connections in turn.
 final class HttpListener {
-  /// Few, because each may cost a TLS handshake before open connections get their next turn.
+  /// The limit is low, because each accept may cost a TLS handshake before open connections get
+  /// their next turn.
   private static final int ACCEPTS_PER_TURN = 16;
 
   /// The pause after a failed accept; descriptors have usually run out.

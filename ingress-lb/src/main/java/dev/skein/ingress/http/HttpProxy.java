@@ -40,7 +40,7 @@ public final class HttpProxy implements AutoCloseable {
   private final List<HttpLoop> loops = new ArrayList<>();
 
   /// Confined to the first loop.
-  private final List<HttpListener> doors = new ArrayList<>();
+  private final List<HttpListener> listeners = new ArrayList<>();
 
   /// Starts the event loops.
   ///
@@ -72,7 +72,7 @@ public final class HttpProxy implements AutoCloseable {
     var door = new HttpListener(StreamServer.adopt(descriptor), loops);
     onFirstLoop(
         () -> {
-          doors.add(door);
+          listeners.add(door);
           door.open();
         });
   }
@@ -113,8 +113,8 @@ public final class HttpProxy implements AutoCloseable {
   private void closeDoors(Predicate<HttpListener> which) {
     onFirstLoop(
         () -> {
-          doors.stream().filter(which).forEach(HttpListener::close);
-          doors.removeIf(HttpListener::isClosed);
+          listeners.stream().filter(which).forEach(HttpListener::close);
+          listeners.removeIf(HttpListener::isClosed);
         });
   }
 

@@ -38,7 +38,7 @@ final class ProtocolDetector extends ByteToMessageDecoder {
     }
   }
 
-  /// Reads the name in a TLS hello, and then ends TLS or passes it through.
+  /// Reads the name in a TLS ClientHello, and then terminates TLS or passes it through.
   static final class Tls extends AbstractSniHandler<String> {
     private static final int HELLO_BYTES_MAX = 16 * 1024;
     private static final byte HANDSHAKE_RECORD = 22;

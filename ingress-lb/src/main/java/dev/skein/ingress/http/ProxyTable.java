@@ -34,11 +34,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What the proxy serves. An update works only on the services that it changes, and event loops
-/// read without a lock. Thread-safe.
+/// The services that the proxy serves. An update works only on the services that it changes, and
+/// event loops read without a lock. Thread-safe.
 final class ProxyTable {
-  /// Targets by a route's address or a port's number, and pools by a route's target port or a
-  /// port's negated number.
+  /// A service's backends by a route's address or a port's number, and its pools by a route's
+  /// target port or a port's negated number.
   private record Service(
       MeshService spec, Map<Object, BackendService> targets, Map<Integer, EndpointPool> pools) {
     Service(MeshService spec) {
@@ -53,7 +53,7 @@ final class ProxyTable {
   final Router<BackendService> router = new Router<>();
   final HttpProxy.Listener listener;
 
-  /// While a service is being removed, another one may already have its port.
+  /// While a service is being removed, another service may already have its port.
   private final Map<Integer, List<BackendService>> ports = new ConcurrentHashMap<>();
 
   private final Map<String, Service> services = new HashMap<>();
@@ -145,7 +145,7 @@ final class ProxyTable {
         });
   }
 
-  /// All tasks count for drains, whatever their addresses and ports: one may still answer for a
+  /// All tasks count for drains, whatever their addresses and ports: a task may still answer for a
   /// route that is gone.
   private static List<Endpoint> tasks(Service service) {
     return service.spec.getEndpointsList().stream()

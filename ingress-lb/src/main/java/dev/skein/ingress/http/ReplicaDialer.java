@@ -34,7 +34,7 @@ final class ReplicaDialer implements Session {
   private boolean ended;
   private long heldSinceNanos;
 
-  /// 0 unless the request is held.
+  /// The pause before the next round, or 0 unless the request is held.
   private long pauseNanos;
 
   ReplicaDialer(
@@ -143,7 +143,7 @@ final class ReplicaDialer implements Session {
     settings.pool().succeeded(Objects.requireNonNull(replica));
   }
 
-  /// Leaves the replica for another one.
+  /// Gives up the replica and tries another.
   ///
   /// @param unreachable whether other requests should avoid it too
   void retry(boolean unreachable) {
@@ -208,7 +208,7 @@ final class ReplicaDialer implements Session {
     awaitLastBytes(gone, 1);
   }
 
-  /// A slow client still gets the answer of a replica that stopped in order.
+  /// A slow client still gets the response of a replica that stopped cleanly.
   private void awaitLastBytes(Replica gone, int turn) {
     connection.socket.after(
         LAST_BYTES_NANOS,

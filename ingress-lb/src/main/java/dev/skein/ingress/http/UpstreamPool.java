@@ -13,16 +13,16 @@ import org.jspecify.annotations.Nullable;
 /// The connections to replicas that the clients of one event loop share, or that one client has to
 /// itself.
 final class UpstreamPool {
-  /// Shorter than the keep-alive time of common servers (2 s and more), so that no request meets a
-  /// connection that its server is closing.
+  /// The idle timeout is shorter than the keep-alive time of common servers (2 s and more), so that
+  /// no request meets a connection that its server is closing.
   static final long IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
-  /// The one that was used last comes last.
+  /// The idle connections by replica, the most recently used last.
   private final Map<Replica, ArrayDeque<Http1Upstream>> idle = new HashMap<>();
 
   private final Map<Replica, List<Http2Upstream>> multiplexed = new HashMap<>();
 
-  /// An idle link, or null.
+  /// Takes an idle connection, or returns null.
   @Nullable Http1Upstream takeIdle(Replica replica, long nowNanos) {
     var links = idle.get(replica);
     while (links != null && !links.isEmpty()) {
@@ -59,7 +59,7 @@ final class UpstreamPool {
     multiplexed.values().removeIf(Collection::isEmpty);
   }
 
-  /// Call it when no exchange uses them any more.
+  /// Closes the connections. Call this when no exchange uses them any more.
   void close() {
     idle.values().forEach(links -> links.forEach(Http1Upstream::close));
     multiplexed.values().forEach(links -> links.forEach(each -> each.socket.closeNow()));

@@ -35,7 +35,7 @@ record Conntrack(Namespace host) {
   private static final long RUN_SECONDS_MAX = 60;
 
   /// From a published port to one replica.
-  record Route(PortKey port, InetSocketAddress target) {}
+  record PortMapping(PortKey port, InetSocketAddress target) {}
 
   /// The open connections of a route.
   ///
@@ -50,11 +50,11 @@ record Conntrack(Namespace host) {
   ///
   /// @param closing whether to include half-closed connections. Without them the kernel also skips
   ///     the ended ones, which are most of a busy table.
-  Map<Route, Flows> open(boolean closing) throws IOException {
+  Map<PortMapping, Flows> open(boolean closing) throws IOException {
     int single = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_udp_timeout"));
     int stream = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_udp_timeout_stream"));
     int syn = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_tcp_timeout_syn_sent"));
-    var flows = new HashMap<Route, Flows>();
+    var flows = new HashMap<PortMapping, Flows>();
     run(
         line -> {
           var entry = OPEN.matcher(line);
@@ -69,7 +69,7 @@ record Conntrack(Namespace host) {
                 port.protocol() == Protocol.PROTOCOL_UDP
                     ? (left > single ? stream : single) - left - 1
                     : line.contains(" SYN_SENT ") ? syn - left - 1 : 0;
-            flows.merge(new Route(port, target), new Flows(1, idle), Flows::plus);
+            flows.merge(new PortMapping(port, target), new Flows(1, idle), Flows::plus);
           }
         },
         "conntrack",
@@ -82,7 +82,7 @@ record Conntrack(Namespace host) {
   /// segment gets a reset.
   ///
   /// @param answered whether to include the TCP connections that the replica has answered
-  void delete(Route route, boolean answered) throws IOException {
+  void delete(PortMapping route, boolean answered) throws IOException {
     var filter =
         new ArrayList<>(
             List.of(

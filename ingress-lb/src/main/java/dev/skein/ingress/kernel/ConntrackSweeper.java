@@ -5,7 +5,7 @@ import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.kernel.Conntrack.Flows;
-import dev.skein.ingress.kernel.Conntrack.Route;
+import dev.skein.ingress.kernel.Conntrack.PortMapping;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.time.Duration;
@@ -27,9 +27,9 @@ final class ConntrackSweeper {
   private enum Drain {
     /// The kernel's rules may still choose the task.
     CHOSEN,
-    /// It gets no new connections.
+    /// The task gets no new connections.
     CLOSED,
-    /// It has had no new connection since the last sweep began.
+    /// The task has had no new connection since the last sweep began.
     SWEPT
   }
 
@@ -42,12 +42,12 @@ final class ConntrackSweeper {
   /// Whether the last sweep came to its end. Confined to the sweeping thread.
   private boolean finished = true;
 
-  // All guarded by this.
+  // All of these fields are guarded by this.
   private final Map<String, Drain> drains = new HashMap<>();
 
-  /// The TCP routes to the earlier addresses of tasks that have migrated, each with its task's
-  /// present endpoint. The old node relays their connections.
-  private final Map<Route, Endpoint> former = new HashMap<>();
+  /// The TCP port mappings to the earlier addresses of tasks that have migrated, each with its
+  /// task's current endpoint. The old node relays their connections.
+  private final Map<PortMapping, Endpoint> former = new HashMap<>();
 
   private boolean changing;
   private boolean due;
@@ -88,7 +88,7 @@ final class ConntrackSweeper {
       for (var each : old) {
         var present = now.get(each.taskId());
         if (present != null && !present.host().equals(each.host())) {
-          former.put(new Route(port.key(), PortChain.target(each, config.address())), each);
+          former.put(new PortMapping(port.key(), PortChain.target(each, config.address())), each);
         }
       }
       for (var route : List.copyOf(former.keySet())) {
@@ -100,7 +100,7 @@ final class ConntrackSweeper {
     former.keySet().removeIf(route -> before.containsKey(route.port()));
   }
 
-  /// Notes that the kernel follows the table, and asks for a sweep.
+  /// Records that the kernel has the table, and asks for a sweep.
   synchronized void written() {
     changing = false;
     due = true;
@@ -130,7 +130,7 @@ final class ConntrackSweeper {
       advance(Drain.CLOSED, Drain.SWEPT);
     }
     finished = false;
-    Map<Route, Flows> open = inKernel.getAsBoolean() ? conntrack.open(draining) : Map.of();
+    Map<PortMapping, Flows> open = inKernel.getAsBoolean() ? conntrack.open(draining) : Map.of();
     traffic.setOpen(open);
     var busy = new HashSet<String>();
     var known = endpoints(open.keySet());
@@ -158,14 +158,15 @@ final class ConntrackSweeper {
     }
   }
 
-  /// The endpoints behind the ports of these routes.
-  private synchronized Map<Route, Endpoint> endpoints(Set<Route> routes) {
-    var ports = routes.stream().map(Route::port).collect(Collectors.toSet());
+  /// Returns the endpoints behind the ports of these port mappings.
+  private synchronized Map<PortMapping, Endpoint> endpoints(Set<PortMapping> routes) {
+    var ports = routes.stream().map(PortMapping::port).collect(Collectors.toSet());
     var endpoints = new HashMap<>(former);
     for (var port : table.ports()) {
       if (ports.contains(port.key())) {
         for (var each : port.endpoints()) {
-          endpoints.put(new Route(port.key(), PortChain.target(each, config.address())), each);
+          endpoints.put(
+              new PortMapping(port.key(), PortChain.target(each, config.address())), each);
         }
       }
     }

@@ -7,7 +7,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/// What the kernel has carried for each port. The sums survive a new table. Thread-safe.
+/// The traffic that the kernel has carried for each port. The sums survive a new table.
+/// Thread-safe.
 final class KernelCounters {
   /// A set of the table that counts by published port.
   enum Counter {
@@ -33,7 +34,7 @@ final class KernelCounters {
   private final Map<Key, Long> sums = new HashMap<>();
   private final Map<PortKey, Integer> open = new HashMap<>();
 
-  /// Adds what the counters in a listing of the table have gained.
+  /// Adds the increase of the counters in a listing of the table.
   synchronized void read(String listing) {
     for (var set = SET.matcher(listing); set.find(); ) {
       var counter = Counter.valueOf(set.group(2));
@@ -46,17 +47,17 @@ final class KernelCounters {
     }
   }
 
-  /// The kernel's counters begin at zero again.
+  /// Records that the kernel's counters begin at zero again.
   synchronized void tableReplaced() {
     last.clear();
   }
 
-  synchronized void setOpen(Map<Conntrack.Route, Conntrack.Flows> flows) {
+  synchronized void setOpen(Map<Conntrack.PortMapping, Conntrack.Flows> flows) {
     open.clear();
     flows.forEach((route, each) -> open.merge(route.port(), each.count(), Integer::sum));
   }
 
-  /// The proxy's counters plus the kernel's. Forgets ports that the proxy no longer has.
+  /// Returns the proxy's counters plus the kernel's. Forgets ports that the proxy no longer has.
   synchronized MeshStats addTo(MeshStats proxy) {
     var ports = proxy.ports().stream().map(MeshStats.Port::key).collect(Collectors.toSet());
     sums.keySet().removeIf(key -> !ports.contains(key.port()));

@@ -20,16 +20,18 @@ import java.util.stream.Stream;
 record TunnelPeer(InetAddress address, InetAddress dataAddress, int index) {
   static final int INDEXES = 0x1000;
 
-  /// Avoids the bits that Kubernetes (0xc000) and Tailscale (0xff0000) read in every packet's mark.
+  /// The marks avoid the bits that Kubernetes (0xc000) and Tailscale (0xff0000) read in every
+  /// packet.
   static final int FIRST_MARK = 0x5300_0000;
 
-  /// Further nodes are reached through the proxy: the kernel searches routing rules one by one.
+  /// The limit of peers, since the kernel searches routing rules one by one. Further nodes are
+  /// reached through the proxy.
   private static final int PEERS_MAX = 256;
 
   private static final int FIRST_ZONE = 0x5000;
 
-  /// Numbers the IPv4 nodes, this one first. An index follows from the address's last bits, so open
-  /// connections keep their way when nodes come and go or the daemon restarts.
+  /// Numbers the IPv4 nodes, this node first. An index follows from the address's last bits, so
+  /// open connections keep their path when nodes come and go or the daemon restarts.
   ///
   /// @param members the data path address of each node, by its address
   static List<TunnelPeer> of(InetAddress self, Map<InetAddress, InetAddress> members) {

@@ -34,13 +34,13 @@ final class ProxyHandle {
   private static final Duration CONNECT_PAUSE = Duration.ofMillis(10);
   private static final int OUTPUT_BYTES_MAX = 400;
 
-  /// How many ticks a proxy may take to answer, and a new one to start. Ticks, because a machine
-  /// that was suspended has not seen its proxy stuck.
+  /// How many ticks a proxy may take to answer, and a new proxy to start. The unit is ticks, so
+  /// that the time for which the host was suspended does not count.
   private static final int ANSWER_TICKS = 15;
 
   private static final int START_TICKS = 60;
 
-  /// The names of the sockets on which it accepts.
+  /// The names of the sockets on which the proxy accepts.
   final Set<String> sockets = new HashSet<>();
 
   final Set<String> drained = new HashSet<>();
@@ -49,7 +49,8 @@ final class ProxyHandle {
   ProxyStats stats = ProxyStats.getDefaultInstance();
   boolean retiring;
 
-  /// Whether this daemon has sent it the whole table, and whether it has confirmed that.
+  /// Whether this daemon has sent the proxy the whole table, and whether the proxy has confirmed
+  /// it.
   boolean informed;
 
   boolean serving;
@@ -91,7 +92,7 @@ final class ProxyHandle {
       why = lastWords(e);
     }
     if (!released) {
-      // It may live on, and must not serve an outdated table.
+      // The proxy may still be alive, and must not serve an outdated table.
       kill();
       owner.ended(this, why);
     }
@@ -112,7 +113,7 @@ final class ProxyHandle {
             command.directory().path(), ProxyDirectory.socketName(id.pid()));
       } catch (IOException e) {
         if (released || !ProcFs.alive(id)) {
-          // Without its socket nobody could find it later.
+          // Without its socket, nobody could find the proxy later.
           kill();
           throw new IOException("it ended during its start", e);
         }
@@ -130,7 +131,8 @@ final class ProxyHandle {
     }
   }
 
-  /// Sends an order after the hello. The result completes with its answer, and never if none comes.
+  /// Sends an order after the hello. The result completes with the order's response, or never if
+  /// none comes.
   CompletableFuture<Void> order(ProxyOrder.Builder order, List<ListeningSocket> more) {
     var answered = new CompletableFuture<Void>();
     unanswered.add(answered);
@@ -142,7 +144,7 @@ final class ProxyHandle {
     return order(order, List.of());
   }
 
-  /// Has it accept on these sockets.
+  /// Orders the proxy to accept on these sockets.
   ///
   /// @param only whether it closes its others
   void listenOn(Map<String, ListeningSocket> wanted, boolean only) {
@@ -159,7 +161,7 @@ final class ProxyHandle {
     unanswered.remove().complete(null);
   }
 
-  /// Asks for a sign of life, or kills a proxy that gives none.
+  /// Pings the proxy, or kills a proxy that does not respond.
   void tick() {
     if (hello != null && unanswered.isEmpty()) {
       silentTicks = 0;

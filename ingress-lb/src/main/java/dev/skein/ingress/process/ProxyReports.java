@@ -13,12 +13,12 @@ import java.util.logging.LogRecord;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What a proxy tells its daemon, or keeps for the next one. That includes its log. Thread-safe,
-/// and never blocks.
+/// The reports that a proxy sends to its daemon, or keeps for the next daemon, including its log.
+/// Thread-safe, and never blocks.
 final class ProxyReports extends Handler implements HttpProxy.Listener {
   private static final int KEPT_WARNINGS_MAX = 100;
 
-  /// A daemon that is this far behind gets only the reports that it can't do without.
+  /// A daemon that is this far behind gets only the essential reports.
   private static final int BACKLOG_MAX = 1_000;
 
   private static final int FRAMES = 5;

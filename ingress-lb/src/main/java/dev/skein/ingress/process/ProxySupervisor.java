@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A node's HTTP proxies as its daemon sees them: the one that serves, and those that it replaces.
+/// Supervises a node's HTTP proxies for its daemon: the serving proxy, and those that it replaces.
 ///
 /// Thread-safe. Only [#awaitAdoption], [#stats] and [#end] wait for a proxy, and not for long.
 public final class ProxySupervisor {
@@ -45,13 +45,14 @@ public final class ProxySupervisor {
   private final Consumer<String> drained;
   private final Consumer<String> waiting;
 
-  // All guarded by this.
+  // All of these fields are guarded by this.
   private final List<ProxyHandle> links = new ArrayList<>();
   private final ServiceTable services = new ServiceTable();
   private final RoutingTable routing = new RoutingTable();
   private LostNodes lost = LostNodes.getDefaultInstance();
 
-  /// The mesh's sockets for the proxy, and those from adopted proxies that it has not taken yet.
+  /// The mesh's sockets for the proxy, and the adopted proxies' sockets that the mesh has not taken
+  /// yet.
   private final Map<String, ListeningSocket> lent = new HashMap<>();
 
   private final Map<String, ListeningSocket> inherited = new HashMap<>();
@@ -61,7 +62,7 @@ public final class ProxySupervisor {
 
   private final List<Runnable> unconfirmed = new ArrayList<>();
 
-  /// What ended proxies have counted, less what adopted ones had counted for an earlier daemon.
+  /// The counts of ended proxies, less those that adopted proxies had made for an earlier daemon.
   private final StatsSum past = new StatsSum();
 
   private String build = "";
@@ -114,7 +115,7 @@ public final class ProxySupervisor {
     return socket == null ? OptionalInt.empty() : OptionalInt.of(socket.descriptor());
   }
 
-  /// Has the proxy accept on a socket, which must stay open until [#takeBack].
+  /// Makes the proxy accept on a socket, which must stay open until [#takeBack].
   public synchronized void lend(InetSocketAddress address, int descriptor) {
     lent.put(ListeningSocket.name(address), new ListeningSocket(descriptor, address));
     reconcile();
@@ -135,7 +136,7 @@ public final class ProxySupervisor {
       past.retain(services);
       links.forEach(link -> link.drained.retainAll(services.draining()));
       send(ProxyUpdate.newBuilder().setMesh(update));
-      // A task that is ready again must not be reported, and one that has left the table may be.
+      // A task that is ready again must not be reported, but a task that has left the table may be.
       update.getServicesList().stream()
           .flatMap(service -> service.getEndpointsList().stream())
           .filter(endpoint -> !endpoint.getDraining())
@@ -143,7 +144,7 @@ public final class ProxySupervisor {
     }
   }
 
-  /// Notes that the mesh has tried to bind every port.
+  /// Records that the mesh has tried to bind every port.
   public synchronized void settle() {
     settled =
         routing.config() != null
@@ -180,7 +181,7 @@ public final class ProxySupervisor {
     }
   }
 
-  /// Completes when a proxy serves all that it was told so far, or when none is needed.
+  /// Completes when a proxy has applied all updates so far, or when no proxy is needed.
   public synchronized CompletableFuture<Void> served() {
     var done = new CompletableFuture<Void>();
     unconfirmed.add(() -> done.complete(null));
@@ -188,7 +189,8 @@ public final class ProxySupervisor {
     return done;
   }
 
-  /// Repeated until an answer comes, because the proxy that was asked may crash.
+  /// Asks for a confirmation. This repeats until one comes, because the proxy that was asked may
+  /// crash.
   private void confirm() {
     var some = List.copyOf(unconfirmed);
     if (some.isEmpty()) {
@@ -206,7 +208,7 @@ public final class ProxySupervisor {
 
   private synchronized void confirmed(List<Runnable> some) {
     unconfirmed.removeAll(some);
-    // Whoever waits must not run under this lock.
+    // The waiters must not run under this lock.
     some.forEach(each -> Thread.ofVirtual().start(each));
   }
 
@@ -229,7 +231,7 @@ public final class ProxySupervisor {
     return services.draining();
   }
 
-  /// Why no proxy of this build runs; null if one does or none is needed.
+  /// Returns why no proxy of this build runs, or null if one does or none is needed.
   public synchronized @Nullable String failure() {
     return command == null ? "this mesh has no HTTP proxy" : failure;
   }
@@ -254,7 +256,7 @@ public final class ProxySupervisor {
     return links.stream().filter(link -> link.hello != null);
   }
 
-  /// Takes the steps toward one proxy of this build with all sockets, or toward none.
+  /// Takes the steps toward one proxy of this build with all sockets, or toward no proxy.
   private void reconcile() {
     if (closed || !hasTable || command == null) {
       return;
@@ -314,7 +316,7 @@ public final class ProxySupervisor {
   }
 
   private synchronized void link(ProxyCommand with, @Nullable ProcessId process) {
-    // Taken once: an upgrade replaces the files below a running daemon.
+    // The build is read only once, because an upgrade replaces the files of a running daemon.
     build = build.isEmpty() ? with.build() : build;
     var link = new ProxyHandle(with, process);
     links.add(link);

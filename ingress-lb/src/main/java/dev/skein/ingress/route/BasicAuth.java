@@ -72,7 +72,7 @@ final class BasicAuth implements AutoCloseable {
     outdated.forEach(files::remove);
   }
 
-  /// Completes with 200 if the `Authorization` header is right, or else with the refusal.
+  /// Completes with 200 if the `Authorization` header is correct, or else with the refusal.
   CompletableFuture<HttpResponseStatus> check(
       String file, @Nullable String header, InetAddress client, long nanos) {
     var users = files.get(file);
@@ -80,7 +80,7 @@ final class BasicAuth implements AutoCloseable {
     if (users == null || login == null) {
       return completedFuture(UNAUTHORIZED);
     }
-    // Comes first, or a client could go on guessing at the passwords that are remembered.
+    // This check comes first, or a client could go on guessing the cached passwords.
     if (!rates.take(file, client, 0, CHECKS_PER_SECOND, CHECKS_AT_ONCE, nanos)) {
       return completedFuture(TOO_MANY_REQUESTS);
     }
@@ -140,17 +140,17 @@ final class BasicAuth implements AutoCloseable {
   private static final class Users {
     final Map<String, String> hashes;
 
-    /// The digest of each user's last right login.
+    /// The digest of each user's last correct login.
     final Map<String, String> accepted = new ConcurrentHashMap<>();
 
-    /// By digest: the requests for a page's parts share one check.
+    /// The running checks by digest, so that the requests for a page's parts share one check.
     final Map<String, CompletableFuture<HttpResponseStatus>> checking = new ConcurrentHashMap<>();
 
     Users(Map<String, String> hashes) {
       this.hashes = hashes;
     }
 
-    /// An unknown user takes as long as one of the known.
+    /// Checking an unknown user takes as long as checking a known user.
     boolean admit(Login login) {
       var all = List.copyOf(hashes.values());
       var decoy = all.get(Math.floorMod(login.user.hashCode(), all.size()));

@@ -29,12 +29,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The certificates and ACME challenges that a node serves. A certificate's SSL context is made at
-/// its first hello. One thread changes them while others read.
+/// The certificates and ACME challenges that a node serves. A certificate's SSL context is created
+/// at its first handshake. One thread changes the table while others read.
 final class CertificateTable implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CertificateTable.class);
 
-  /// For TLS 1.2: forward secrecy and AEAD only. Those of TLS 1.3 are fixed in BoringSSL.
+  /// The TLS 1.2 ciphers: forward secrecy and AEAD only. Those of TLS 1.3 are fixed in BoringSSL.
   private static final List<String> CIPHERS =
       List.of(
           "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
@@ -66,7 +66,7 @@ final class CertificateTable implements AutoCloseable {
     }
   }
 
-  /// Null if there is no such certificate, or if it does not load.
+  /// Returns a TLS handler, or null if there is no such certificate or it does not load.
   @Nullable SslHandler newHandler(String name, ByteBufAllocator allocator) {
     var entry = byName.get(name);
     return entry == null ? null : entry.newHandler(allocator);

@@ -15,7 +15,7 @@ final class ClientRateLimiter {
 
   private final LinkedHashMap<String, Long> fullAt = new LinkedHashMap<>(16, 0.75f, true);
 
-  /// Takes `tokens` if the bucket has at least one. With 0 it only looks.
+  /// Takes `tokens` if the bucket has at least one. With 0, it only checks.
   synchronized boolean take(
       String scope, InetAddress client, int tokens, long perSecond, long burst, long nanos) {
     var key = key(scope, client);

@@ -5,13 +5,13 @@ import java.net.InetAddress;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
-/// What the router remembers of one connection. Confined to the connection's event loop.
+/// The router's state for one connection. Confined to the connection's event loop.
 public final class ClientState {
   final InetAddress peer;
   final String peerText;
   final Executor loop;
 
-  /// The host of the TLS hello; null on a plain connection.
+  /// The host name in the TLS ClientHello, or null on a plain connection.
   @Nullable String serverName;
 
   /// The certificate that the client has seen.

@@ -12,7 +12,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpVersion;
 import org.jspecify.annotations.Nullable;
 
-/// The proxy's own answers. They tell nothing but their status.
+/// The proxy's own error responses. They reveal nothing but their status.
 public final class ErrorPages {
   private static final String GRPC = "application/grpc";
 
@@ -39,7 +39,7 @@ public final class ErrorPages {
 
   public static boolean isGrpc(HttpRequest request) {
     var type = request.headers().get(HttpHeaderNames.CONTENT_TYPE);
-    // Not gRPC-Web, which is made for HTTP/1.1.
+    // This excludes gRPC-Web, which is made for HTTP/1.1.
     return type != null
         && type.regionMatches(true, 0, GRPC, 0, GRPC.length())
         && !type.startsWith("-", GRPC.length());

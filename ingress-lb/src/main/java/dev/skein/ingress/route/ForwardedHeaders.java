@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/// Where a request comes from, and the headers that tell the replica.
+/// A request's origin, and the headers that pass it to the replica.
 ///
 /// @param trusted whether the peer is a trusted proxy
 /// @param address the last hop that is no trusted proxy
@@ -95,7 +95,7 @@ record ForwardedHeaders(boolean trusted, InetAddress address, boolean secure) {
     }
   }
 
-  /// CGI and its heirs read an underscore as a hyphen, and a trusted proxy may not know that.
+  /// CGI and its successors read an underscore as a hyphen, and a trusted proxy may not know that.
   private boolean isForged(CharSequence name) {
     char first = AsciiString.toLowerCase(name.charAt(0));
     if (first != 'x' && first != 'f') {

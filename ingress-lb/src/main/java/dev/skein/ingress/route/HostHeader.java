@@ -13,7 +13,7 @@ record HostHeader(String text, String host, String port) {
   private static final int LENGTH_MAX = 260;
   private static final int PORT_DIGITS_MAX = 5;
 
-  /// Null unless the text is a name or an address, with or without a port.
+  /// Parses a name or an address, with or without a port. Returns null for any other text.
   static @Nullable HostHeader parse(String text) {
     int colon = text.lastIndexOf(':');
     boolean hasPort = colon > text.lastIndexOf(']');

@@ -5,7 +5,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/// What becomes of a request.
+/// The decision on how to handle a request.
 public sealed interface RequestDecision<T> {
   /// The request, which has been rewritten, goes to a replica.
   record Forward<T>(RoutedRequest<T> visit) implements RequestDecision<T> {}

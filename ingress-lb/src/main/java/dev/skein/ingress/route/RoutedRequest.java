@@ -19,7 +19,7 @@ public final class RoutedRequest<T> {
   final ForwardedHeaders from;
   final HostHeader authority;
 
-  /// As the client wrote it, without the query.
+  /// The path as the client wrote it, without the query.
   final String path;
 
   private final HttpRequest request;
@@ -54,7 +54,7 @@ public final class RoutedRequest<T> {
     return preferredTask;
   }
 
-  /// Adds what the route wants to the final answer of a task.
+  /// Applies the route's settings to a task's final response.
   public void answering(HttpResponse response, String taskId) {
     if (rule.cookie != null && !taskId.equals(preferredTask)) {
       rule.cookie.set(response, taskId, from.secure());

@@ -2,9 +2,9 @@ package dev.skein.ingress.route;
 
 import io.netty.handler.ssl.SslHandler;
 
-/// What becomes of a TLS connection.
+/// The decision on how to handle a TLS connection.
 public sealed interface TlsDecision<T> {
-  /// The proxy ends TLS. The handler must go into a pipeline, which releases it.
+  /// The proxy terminates TLS. The handler must go into a pipeline, which releases it.
   record Terminate<T>(SslHandler handler) implements TlsDecision<T> {}
 
   /// The bytes go to a replica as they are.

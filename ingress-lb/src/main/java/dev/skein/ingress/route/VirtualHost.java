@@ -7,15 +7,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The routes of one host. One thread changes them while others read.
+/// The routes of one host name. One thread changes them while others read.
 final class VirtualHost<T> {
-  /// By the [lenient][RequestPath#lenient] form of their paths, the newest first. Two services may
-  /// have one route for a moment.
+  /// The routes by the [lenient][RequestPath#lenient] form of their paths, newest first. Two
+  /// services may have the same route for a moment.
   private final Map<String, List<CompiledRoute<T>>> byPath = new ConcurrentHashMap<>();
 
   private volatile CompiledRoute<T> sample;
 
-  /// No key is longer.
+  /// An upper bound on the length of the keys.
   private volatile int longest;
 
   VirtualHost(CompiledRoute<T> first) {
@@ -23,7 +23,7 @@ final class VirtualHost<T> {
     add(first);
   }
 
-  /// One of the routes, for the settings of TLS, which they share.
+  /// Returns any of the routes, for the TLS settings, which they share.
   CompiledRoute<T> sample() {
     return sample;
   }
@@ -36,7 +36,7 @@ final class VirtualHost<T> {
     sample = rule;
   }
 
-  /// Returns whether a route is left.
+  /// Removes a route, and returns whether any route is left.
   boolean remove(CompiledRoute<T> rule) {
     byPath.computeIfPresent(
         key(rule),
@@ -67,7 +67,7 @@ final class VirtualHost<T> {
   ///     longer prefix of a guarded route
   @Nullable CompiledRoute<T> match(String path) throws AmbiguousPath {
     int limit = longest;
-    // Where the path decides nothing, it is the replica's business alone.
+    // If the path does not affect the choice of route, only the replica interprets it.
     var form = limit == 0 ? "" : RequestPath.lenient(path);
     if (form == null) {
       throw new AmbiguousPath();
@@ -88,7 +88,7 @@ final class VirtualHost<T> {
     return null;
   }
 
-  /// Servers disagree about where a path leads.
+  /// Thrown for a path that servers interpret in different ways.
   static final class AmbiguousPath extends Exception {
     private static final long serialVersionUID = 1;
 

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
-/// All routes by their hosts. One thread changes them while others read.
+/// All routes by their host names. One thread changes them while others read.
 final class VirtualHosts<T> {
   private final Map<String, VirtualHost<T>> byHost = new ConcurrentHashMap<>();
   private final Map<String, List<CompiledRoute<T>>> byService = new HashMap<>();
@@ -47,7 +47,7 @@ final class VirtualHosts<T> {
     }
   }
 
-  /// The host's own routes, or else those of its wildcard.
+  /// Returns the host name's own routes, or else those of its wildcard.
   @Nullable VirtualHost<T> find(String host) {
     var site = byHost.get(host);
     if (site != null) {

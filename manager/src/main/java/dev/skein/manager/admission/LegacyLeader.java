@@ -11,13 +11,13 @@ import dev.skein.state.ClusterState;
 import io.grpc.Status;
 import org.jspecify.annotations.Nullable;
 
-/// A leader of level 1 predates feature levels. It would store a setting that it does not know, and
-/// run the tasks without that setting. So the manager that forwards a change checks the change.
+/// Checks a change before a manager forwards it to a leader of level 1. Such a leader predates
+/// feature levels: it would store an unknown setting and run the tasks without that setting.
 public final class LegacyLeader {
 
   private LegacyLeader() {}
 
-  /// Why a change must not be sent to the leader; null if it may be sent.
+  /// Returns why a change must not be sent to the leader, or null if it may be sent.
   ///
   /// @param leader the leader's Raft id
   public static @Nullable Status refusal(ClusterState state, String leader, Message request) {

@@ -34,7 +34,7 @@ public record MutationExecutor(
   /// Maximum attempts when the state changes under a mutation.
   private static final int ATTEMPTS_MAX = 10;
 
-  /// The same for new objects: networks created at the same time all want the next free subnet.
+  /// Maximum attempts for new objects. Networks created at once all want the next free subnet.
   private static final int CREATE_ATTEMPTS_MAX = 200;
 
   /// A committed mutation.
@@ -62,7 +62,7 @@ public record MutationExecutor(
     return attempts.done;
   }
 
-  /// As [#submit], but waits.
+  /// Runs [#submit] and waits for the result.
   ///
   /// @throws StatusException with a message for the user, if the mutation is refused or fails
   public Done commit(Mutation mutation) throws StatusException, InterruptedException {
@@ -76,7 +76,7 @@ public record MutationExecutor(
   }
 
   /// Validates a mutation against a state, and proposes nothing.
-  public Admitted rehearse(ClusterState state, Mutation mutation) throws Rejection {
+  public Admitted dryRun(ClusterState state, Mutation mutation) throws Rejection {
     return admission.admit(state, Principals.CURRENT.get(), mutation);
   }
 
@@ -133,14 +133,14 @@ public record MutationExecutor(
     private void failed(Throwable failure) {
       var attemptsMax =
           switch (failure) {
-            // The first state may be outdated; later ones are proven.
+            // The first state may be outdated, but later states are proven to be the latest.
             case Rejection _ -> 2;
             case StoreException.ConflictException _ ->
                 mutation instanceof Mutation.CreateObject ? CREATE_ATTEMPTS_MAX : ATTEMPTS_MAX;
             default -> 1;
           };
       if (count < attemptsMax) {
-        // Composed, so that the caller also gets an exception that the store throws.
+        // Composing passes an exception that the store throws on to the caller.
         then(
             CompletableFuture.completedFuture(store).thenCompose(ClusterStore::read), _ -> begin());
       } else {

@@ -28,8 +28,8 @@ public final class BackupDirectory {
   private final Path directory;
   private final String prefix;
 
-  /// A restored swarm adds the restore's index to `CLUSTER`. So neither a drill nor the restore of
-  /// a wrong file deletes the original's backups.
+  /// A restored swarm adds the restore's index to `CLUSTER`, so that neither a test restore nor the
+  /// restore of a wrong file deletes the original's backups.
   public BackupDirectory(Path directory, Cluster cluster) {
     var restored = cluster.hasRestoration() ? "r" + cluster.getRestoration().getIndex() + "-" : "";
     this.directory = directory;
@@ -74,7 +74,7 @@ public final class BackupDirectory {
     }
   }
 
-  /// This cluster's files, the latest first.
+  /// Returns this cluster's files, latest first.
   private List<Path> files(String end) throws IOException {
     var name = Pattern.compile(Pattern.quote(prefix) + end);
     try (var all = Files.list(directory)) {

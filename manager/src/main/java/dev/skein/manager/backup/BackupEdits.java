@@ -20,7 +20,7 @@ import java.util.List;
 public final class BackupEdits {
   private BackupEdits() {}
 
-  /// The backup after these changes.
+  /// Returns the backup with the changes applied.
   public static Backup changed(Backup backup, List<Change> changes) throws IOException {
     if (changes.isEmpty()) {
       return backup;
@@ -33,8 +33,8 @@ public final class BackupEdits {
     return new Backup(backup.info(), applied.state());
   }
 
-  /// The backup, with the way to its repository that has just worked. The repository may have moved
-  /// since the backup, or have other keys, and the volumes must come from there.
+  /// Returns the backup with the repository access that has just worked. The repository may have
+  /// moved or changed its keys since the backup, and the volumes must be restored from it.
   ///
   /// @param found has the repository's name in the backup, and its restic id
   public static Backup reaching(Backup backup, RepositoryAccess found, IdSource ids)
@@ -57,7 +57,7 @@ public final class BackupEdits {
     return changed(backup, changes);
   }
 
-  /// Adds a new secret, because services may use the former one, and returns its name.
+  /// Adds a new secret, because services may use the former secret, and returns its name.
   private static String secret(String use, ByteString data, IdSource ids, List<Change> changes) {
     var secret = Config.newBuilder().setId(ids.next());
     var name = "repository-%s-%.8s".formatted(use, secret.getId());

@@ -17,9 +17,9 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /// Starts the leader's scheduled backups. The due time is in the cluster's [BackupStatus], so a new
 /// leader continues the schedule, and makes up for missed times with one backup. A repository also
-/// gets a backup after each change of what is deployed.
+/// gets a backup after each change to the deployed objects.
 public final class BackupScheduler extends LeaderThread {
-  /// A backup that takes longer is reported as failed, until it ends after all.
+  /// A backup that takes longer than this is reported as failed until it ends.
   static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(1);
@@ -31,11 +31,11 @@ public final class BackupScheduler extends LeaderThread {
   private final ScheduledBackup scheduled;
   private final InstantSource clock;
 
-  /// When the backups under way began, by directory or repository. They outlive a leadership,
-  /// because nothing can end a call to a mount that hangs.
+  /// The start times of running backups, by directory or repository. The backups outlive a
+  /// leadership, because nothing can end a call to a mount that hangs.
   private final Map<String, Instant> writing = new ConcurrentHashMap<>();
 
-  /// What was deployed when this manager began its last backup. A new leader makes one more.
+  /// The deployed objects at the start of this manager's last backup. A new leader backs up again.
   private volatile List<?> saved = List.of();
 
   private volatile Instant comparedAt = Instant.EPOCH;
@@ -63,7 +63,7 @@ public final class BackupScheduler extends LeaderThread {
   /// Starts the backup if it is due. A directory gets one backup at a time, so a mount that hangs
   /// costs one thread and does not delay a backup to another directory.
   void look(Runnable backup) {
-    // Before the state: a backup that ends in between must not look due and not begun.
+    // Read this before the state, or a backup that ends in between would look due and unstarted.
     var begun = Map.copyOf(writing);
     var state = store.state();
     var cluster = state.cluster();
@@ -92,13 +92,13 @@ public final class BackupScheduler extends LeaderThread {
     }
   }
 
-  /// After a failure, the retry brings the changes.
+  /// Whether to look for changes now. After a failure, the retry includes the changes.
   private boolean isTimeToCompare(Cluster cluster, Instant now) {
     return cluster.getBackupStatus().getError().isEmpty()
         && Duration.between(comparedAt, now).abs().compareTo(GATHER) >= 0;
   }
 
-  /// The parts of the state that deployments change, and those that say where volumes are. Tasks
+  /// Returns the parts of the state that deployments change, and those that locate volumes. Tasks
   /// and an autoscaler's decisions are left out, because they change all the time.
   private static List<?> deployed(ClusterState state) {
     var parts = new ArrayList<Object>();

@@ -3,19 +3,19 @@ package dev.skein.manager.backup;
 import dev.skein.state.Backup;
 import java.io.IOException;
 
-/// Writes a state and its images to a repository. A manager's node does that, because it has restic
-/// and the way to the images.
+/// Writes a state and its images to a repository. A manager's node implements this, because it has
+/// restic and access to the images.
 @FunctionalInterface
 public interface RepositoryWriter {
-  /// Why a backup was made, which decides how long it stays.
+  /// The reason for a backup, which decides how long it is kept.
   enum Kind {
-    /// The latest ones stay, as many as the swarm's settings say.
+    /// A scheduled backup. The swarm's settings say how many are kept.
     SCHEDULED,
-    /// It follows a change, and stays until there is a newer backup.
+    /// A backup after a change, kept until there is a newer backup.
     CHANGE,
-    /// It stays until a user removes it.
+    /// A manual backup, kept until a user removes it.
     MANUAL,
-    /// It was to be one of the first two, but lacks an image. Only the latest one stays.
+    /// A scheduled or change backup that lacks an image. Only the latest such backup is kept.
     INCOMPLETE
   }
 

@@ -36,16 +36,16 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
-/// Turns a backup into the state that its swarm goes on from, with one new node as the only
-/// manager. Does no I/O.
+/// Turns a backup into the restored swarm's first state, with one new node as the only manager.
+/// Does no I/O.
 
 public final class RestoredState {
   private static final Duration REJOIN_WITHIN = Duration.ofMinutes(5);
 
   private RestoredState() {}
 
-  /// The restored swarm's cluster object. It has new join tokens and a new unlock key: those of the
-  /// backup may have been revoked or lost since.
+  /// Returns the restored swarm's cluster object. It has new join tokens and a new unlock key,
+  /// because those of the backup may have been revoked or lost since.
   public static Cluster cluster(
       Backup backup, RestoreRequest request, Instant now, SecureRandom random) {
     var cluster =
@@ -64,9 +64,8 @@ public final class RestoredState {
     if (!cluster.getUnlockKey().isEmpty()) {
       cluster.setUnlockKey(UnlockKey.generate(random).text());
     }
-    // Nobody knows how far the lost log went, or that of an earlier restore. The time in
-    // milliseconds is beyond both, unless that log grew by more than 1000 entries a second on
-    // average.
+    // The last index of the lost log, or of an earlier restore's log, is unknown. The time in
+    // milliseconds exceeds both, unless a log grew by more than 1000 entries a second on average.
     var index = Math.max(backup.state().index() + 1, now.toEpochMilli());
     return cluster
         .setRestoration(
@@ -82,7 +81,7 @@ public final class RestoredState {
         .build();
   }
 
-  /// The restored swarm's first state. Tasks stay as they are: the planners replace those of
+  /// Returns the restored swarm's first state. Tasks are unchanged: the planners replace those of
   /// dropped nodes.
   ///
   /// @param cluster from [#cluster]
@@ -140,7 +139,7 @@ public final class RestoredState {
     return applied.state();
   }
 
-  /// The node's claims of the services whose volumes a backup setting covers there.
+  /// Returns the node's claims for the services whose volumes there have a backup setting.
   private static List<VolumeClaim> backedUp(ClusterState state, Node node) {
     var services =
         VolumeGroup.allOn(state, node.getId()).stream()
@@ -161,9 +160,9 @@ public final class RestoredState {
     return service != null && service.getSpec().hasVolumeBackup();
   }
 
-  /// The lost swarm may have gone on with a job. To undo a move or a restore could then unseal a
-  /// copy that is outdated, so one that has not switched is forgotten, and its seals stay. One that
-  /// has switched goes on, unless its nodes are dropped.
+  /// The lost swarm may have continued a job. Undoing a move or a restore could then unseal an
+  /// outdated copy, so a job that has not switched is forgotten, and its seals stay. A job that has
+  /// switched continues, unless its nodes are dropped.
   ///
   /// @param renamed gives a node's id in the restored swarm
   private static Change restored(
@@ -190,8 +189,8 @@ public final class RestoredState {
             && old.getDescription().getHostname().equals(self.getDescription().getHostname()));
   }
 
-  /// The node as a worker. The dispatcher waits longer for a node that is unknown since the time of
-  /// the restore.
+  /// Returns the node as a worker. The dispatcher waits longer for a node that has been unknown
+  /// since the restore.
   private static Node awaited(Node node, Restoration restoration) {
     var worker = node.toBuilder().clearManagerStatus().clearManagerProblem();
     worker.getSpecBuilder().setRole(NodeRole.NODE_ROLE_WORKER);

@@ -144,7 +144,7 @@ record ScheduledBackup(
     LOG.info("wrote the backup {}", file);
   }
 
-  /// Records nothing if the settings have changed meanwhile: a backup with the new ones is due.
+  /// Records the result, unless the settings have changed meanwhile, which makes a new backup due.
   private void record(BackupConfig used, BackupStatus status)
       throws StatusException, InterruptedException {
     for (var attempt = 1; ; attempt++) {

@@ -550,7 +550,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   /// Returns the warnings that a mutation would cause.
   private List<String> preview(Mutation mutation) throws StatusException, InterruptedException {
-    return mutations.rehearse(UnaryResponse.await(store.read()), mutation).warnings();
+    return mutations.dryRun(UnaryResponse.await(store.read()), mutation).warnings();
   }
 
   /// Commits a mutation, then answers. Doesn't block.

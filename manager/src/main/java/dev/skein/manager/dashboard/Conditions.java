@@ -38,7 +38,7 @@ final class Conditions {
     return condition == CONDITION_FAILING || condition == CONDITION_DEGRADED;
   }
 
-  /// The worst has the lowest rank.
+  /// Returns a condition's rank. The worst condition has the lowest rank.
   static int rank(Condition condition) {
     return switch (condition) {
       case CONDITION_FAILING -> 0;

@@ -51,7 +51,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 
 /// Drains a node in a copy of the state, with the real planners, to say where its tasks would go.
-record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
+record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
   private static final int STEPS_MAX = 200;
   private static final int NAMES_MAX = 10;
 
@@ -60,13 +60,13 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
 
   DrainPreview preview() {
     var tasks =
-        survey.state.tasksOfNode(node.getId()).stream()
-            .filter(task -> TaskStates.isLive(task) && !survey.isLost(task))
+        context.state.tasksOfNode(node.getId()).stream()
+            .filter(task -> TaskStates.isLive(task) && !context.isLost(task))
             .toList();
-    var after = tasks.isEmpty() ? survey.state : drained();
+    var after = tasks.isEmpty() ? context.state : drained();
     var waits = new WaitReasons(after);
     var steps = new ArrayList<DrainPreview.Step>();
-    var targets = new VolumeTargets(survey.state);
+    var targets = new VolumeTargets(context.state);
     var moves = migrations(targets);
     if (moveVolumes) {
       volumeMoves(targets).forEach(moves::putIfAbsent);
@@ -74,20 +74,20 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
     var held = new TreeSet<String>(ViewText::compare);
     var budgets = new HashMap<String, Long>();
     for (var task : tasks) {
-      var service = survey.state.service(task.getServiceId());
+      var service = context.state.service(task.getServiceId());
       if (service == null || !ServiceStates.getsTasks(service)) {
         continue;
       }
       var move = moves.get(task.getId());
       if (move != null) {
-        steps.add(move.setTask(new TaskViews(survey).name(service, task)).build());
+        steps.add(move.setTask(new TaskViews(context).name(service, task)).build());
         continue;
       }
       var filling = SlotHistory.of(after, Slot.of(task)).filling();
       steps.add(step(service, task, filling.isEmpty() ? task : waits.explained(filling.getLast())));
       if (stopsFirst(service)
           && budgets.computeIfAbsent(
-                  service.getId(), _ -> DisruptionBudget.of(survey.state, service).left())
+                  service.getId(), _ -> DisruptionBudget.of(context.state, service).left())
               == 0) {
         held.add(service.getSpec().getName());
       }
@@ -97,9 +97,9 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
             .thenComparing(DrainPreview.Step::getTask, ViewText::compare));
     var preview = DrainPreview.newBuilder().setTotal(steps.size());
     steps.stream().limit(STEPS_MAX).forEach(preview::addSteps);
-    DrainPlanner.warnings(survey.state, node, NAMES_MAX)
+    DrainPlanner.warnings(context.state, node, NAMES_MAX)
         .forEach(each -> preview.addWarnings(each + "."));
-    if (survey.state.nodes().values().stream().noneMatch(this::isAlternative)) {
+    if (context.state.nodes().values().stream().noneMatch(this::isAlternative)) {
       preview.addWarnings("No other node takes tasks.");
     }
     if (!held.isEmpty()) {
@@ -113,14 +113,14 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
     return preview.build();
   }
 
-  /// The outcomes for the machines that can migrate, by the ids of their tasks.
+  /// Returns the outcomes for the VMs that can migrate, by task id.
   private Map<String, DrainPreview.Step.Builder> migrations(VolumeTargets targets) {
     var moves = new HashMap<String, DrainPreview.Step.Builder>();
-    for (var task : DrainPlanner.machines(survey.state, node)) {
-      if (MigrationRules.canMigrate(survey.state, task)) {
-        var group = Migrations.group(survey.state, task);
+    for (var task : DrainPlanner.vms(context.state, node)) {
+      if (MigrationRules.canMigrate(context.state, task)) {
+        var group = Migrations.group(context.state, task);
         var targetId =
-            Migrations.arriving(survey.state).stream()
+            Migrations.arriving(context.state).stream()
                 .filter(each -> each.getId().equals(task.getId()))
                 .map(Task::getNodeId)
                 .findAny()
@@ -137,18 +137,18 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
                 ? step.setCondition(CONDITION_FAILING)
                     .setRemark("no node that suits it has room: it stops at the drain's deadline")
                 : step.setCondition(CONDITION_HEALTHY)
-                    .setTo(survey.nodeName(targetId))
+                    .setTo(context.nodeName(targetId))
                     .setRemark("migrates live"));
       }
     }
     return moves;
   }
 
-  /// The outcomes for replicas with volumes, by the ids of their tasks.
+  /// Returns the outcomes for replicas with volumes, by task id.
   private Map<String, DrainPreview.Step.Builder> volumeMoves(VolumeTargets targets) {
     var moves = new HashMap<String, DrainPreview.Step.Builder>();
-    for (var group : DrainPlanner.groups(survey.state, node, survey.now)) {
-      var obstacle = DrainPlanner.obstacle(survey.state, node, group, survey.now);
+    for (var group : DrainPlanner.groups(context.state, node, context.now)) {
+      var obstacle = DrainPlanner.obstacle(context.state, node, group, context.now);
       var target =
           obstacle == null
               ? targets.best(group, VolumeJobType.VOLUME_JOB_TYPE_MOVE, _ -> true)
@@ -163,7 +163,7 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
       } else {
         targets.reserve(group, target.getId());
         step.setCondition(CONDITION_DEGRADED)
-            .setTo(survey.nodeName(target.getId()))
+            .setTo(context.nodeName(target.getId()))
             .setRemark(
                 ViewText.shortened(
                     "stops for a moment, and takes along "
@@ -182,14 +182,14 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
 
   /// The state at the end of a drain whose deadline has passed, before any new task has started.
   private ClusterState drained() {
-    var drained = node.toBuilder().setDrainStartedAt(Times.timestamp(survey.now));
+    var drained = node.toBuilder().setDrainStartedAt(Times.timestamp(context.now));
     drained
         .getSpecBuilder()
         .setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN)
         .setDrainDeadline(Times.proto(Duration.ZERO))
         .clearMoveVolumes();
-    var drain = ChangeSets.of(survey.now, ChangeSets.update(drained.build()));
-    // The same ids each time, so that the same state gives the same answer.
+    var drain = ChangeSets.of(context.now, ChangeSets.update(drained.build()));
+    // Use the same ids each time, so that the same state gives the same answer.
     var tasks = new TaskFactory(new IdSource(new Random(0)));
     var core =
         new ControlCore(
@@ -198,10 +198,10 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
                 new AllocatePlanner(),
                 new AddressPlanner(),
                 new SchedulePlanner()),
-            survey.state.apply(survey.state.index() + 1, List.of(drain)).state());
-    for (var round = 0; round < ROUNDS_MAX && core.hasWork(survey.now); round++) {
+            context.state.apply(context.state.index() + 1, List.of(drain)).state());
+    for (var round = 0; round < ROUNDS_MAX && core.hasWork(context.now); round++) {
       var before = core.state();
-      var applied = before.apply(before.index() + 1, core.plan(survey.now));
+      var applied = before.apply(before.index() + 1, core.plan(context.now));
       if (!applied.changes().isEmpty()) {
         core.observe(new Commit(before.index() + 1, before, applied.state(), applied.changes()));
       }
@@ -210,7 +210,7 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
   }
 
   private DrainPreview.Step step(Service service, Task task, Task successor) {
-    var step = DrainPreview.Step.newBuilder().setTask(new TaskViews(survey).name(service, task));
+    var step = DrainPreview.Step.newBuilder().setTask(new TaskViews(context).name(service, task));
     if (task.getSlot() == 0) {
       return step.setCondition(CONDITION_IDLE)
           .setRemark("stops: a global service has no other place for it")
@@ -228,10 +228,10 @@ record DrainDryRun(ViewContext survey, Node node, boolean moveVolumes) {
     }
     if (JobRuns.isJob(service)) {
       remarks.add("begins its work again");
-    } else if (stopsFirst(service) && survey.standing(service).running() == 1) {
+    } else if (stopsFirst(service) && context.standing(service).running() == 1) {
       remarks.add("the service is unavailable until it has started there");
     }
-    return step.setTo(survey.nodeName(successor.getNodeId()))
+    return step.setTo(context.nodeName(successor.getNodeId()))
         .setCondition(remarks.isEmpty() ? CONDITION_HEALTHY : CONDITION_DEGRADED)
         .setRemark(ViewText.shortened(String.join("; ", remarks)))
         .build();

@@ -29,11 +29,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/// Nodes. Their tallies count only the tasks that the caller sees.
+/// Builds the views of nodes. Their tallies count only the tasks that the caller sees.
 final class NodeViews {
   private static final double MEMORY_SHARE_MAX = 0.95;
 
-  /// A node renews its certificate long before only this part of its lifetime is left.
+  /// A node renews its certificate long before only 1/CERTIFICATE_PARTS of its lifetime is left.
   private static final int CERTIFICATE_PARTS = 10;
 
   private final ViewContext context;
@@ -80,7 +80,7 @@ final class NodeViews {
     return NodeView.newBuilder()
         .setNode(row(node))
         .putAllLabels(node.getSpec().getLabelsMap())
-        .addAllFacts(SettingsText.of(context.sight.redacted(node)))
+        .addAllFacts(SettingsText.of(context.scope.redacted(node)))
         .addAllProblems(problems(node))
         .addAllEvents(timeline.of(context, "node.id", node.getId()))
         .build();
@@ -134,7 +134,7 @@ final class NodeViews {
         : "ready";
   }
 
-  /// The worst first. A worker that was drained before it went down is no problem.
+  /// Returns a node's problems, worst first. A drained worker that went down is no problem.
   List<Problem> problems(Node node) {
     var name = NodeNames.of(node);
     if (NodeStates.isDown(node)) {

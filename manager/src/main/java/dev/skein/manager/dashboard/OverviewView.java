@@ -28,7 +28,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
 
-/// The first screen: is all well? It counts everything, and explains only what it shows.
+/// Builds the dashboard's first screen. It counts everything, and explains only what it shows.
 final class OverviewView {
   private static final int PROBLEMS_MAX = 20;
   private static final int ROLLOUTS_MAX = 10;
@@ -179,19 +179,19 @@ final class OverviewView {
     }
   }
 
-  /// One problem for each service, however many of its volumes lack their backups.
+  /// Adds one problem for each service, however many of its volumes lack their backups.
   private void backups() {
     var words = new VolumeProblems(context.state, context.now);
     for (var each : RepositoryHealth.all(context.state, context.now)) {
-      if (context.sight.isAdmin() && each.health().isBad()) {
+      if (context.scope.isAdmin() && each.health().isBad()) {
         found("repository", each.name(), CONDITION_DEGRADED, each.problem());
       }
     }
     var named = new HashSet<String>();
     for (var volume : new BackupStates(context.state, context.now).bad()) {
       for (var name : volume.services()) {
-        if (context.sight.sees(context.state.serviceByName(name)) && named.add(name)) {
-          Supplier<String> text = () -> words.backup(volume, context.sight.isAdmin());
+        if (context.scope.sees(context.state.serviceByName(name)) && named.add(name)) {
+          Supplier<String> text = () -> words.backup(volume, context.scope.isAdmin());
           problems.add(new Found(false, "service", name, CONDITION_DEGRADED, text));
         }
       }

@@ -23,13 +23,13 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// The latest events that matter to people, in words and the newest first. It reads the event log
-/// when it is asked, and keeps only such events. Thread-safe.
+/// The latest events that matter to people, in words and newest first. Reads the event log on
+/// demand, and keeps only such events. Thread-safe.
 final class RecentEvents {
   private static final int ROWS_MAX = 20;
   private static final int KEPT_MAX = 1_000;
 
-  /// An attribute with a value that is worth a sentence.
+  /// An attribute value that is worth a sentence.
   private record Rule(String attribute, String value, Condition condition, String text) {}
 
   private record Description(Condition condition, String text) {}
@@ -65,7 +65,7 @@ final class RecentEvents {
     this.cursor = log.fromOldest();
   }
 
-  /// Elections are no commits, so the event log does not have them.
+  /// Records an election, which the event log lacks because it is not a commit.
   synchronized void elected(Node node, Instant now) {
     var event = Event.newBuilder().setType("node").setActorId(node.getId());
     event.putAttributes("name", NodeNames.of(node)).putAttributes("leader.new", "true");
@@ -124,7 +124,7 @@ final class RecentEvents {
       var event = events.next();
       var isRepeated =
           isTask(event) && !failures.add(List.of(get(event, "service.id"), get(event, "err")));
-      var shown = isRepeated ? null : context.sight.shown(event);
+      var shown = isRepeated ? null : context.scope.shown(event);
       var said = shown == null ? null : say(shown, context.nodeName(get(event, "node.id")));
       if (said != null) {
         rows.add(
@@ -144,7 +144,7 @@ final class RecentEvents {
     return event.getType().equals("task");
   }
 
-  /// Null if the event is not worth a row.
+  /// Describes an event, or returns null if the event is not worth a row.
   private static @Nullable Description say(Event event, String node) {
     return switch (event.getType()) {
       case "node", "service", "stack" ->

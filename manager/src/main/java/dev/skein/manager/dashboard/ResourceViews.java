@@ -33,8 +33,8 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/// Networks, volumes, configs and secrets, with the services that use them.
-record ResourceViews(ViewContext survey) {
+/// Builds the views of networks, volumes, configs and secrets, with the services that use them.
+record ResourceViews(ViewContext context) {
   private static final int NAMES_MAX = 5;
 
   ResourceRows list(ViewQuery query) throws Rejection {
@@ -66,10 +66,10 @@ record ResourceViews(ViewContext survey) {
         row::build);
   }
 
-  /// The services by what they use.
+  /// Groups the services by the objects that they use.
   private Map<String, List<Service>> users(Function<ServiceSpec, Stream<String>> used) {
     var users = new HashMap<String, List<Service>>();
-    for (var service : survey.services().toList()) {
+    for (var service : context.services().toList()) {
       used.apply(service.getSpec())
           .distinct()
           .forEach(key -> users.computeIfAbsent(key, _ -> new ArrayList<>()).add(service));
@@ -89,7 +89,7 @@ record ResourceViews(ViewContext survey) {
   }
 
   private Stream<ResourceRow.Builder> networks() {
-    var ingress = NetworkCatalog.ingress(survey.state);
+    var ingress = NetworkCatalog.ingress(context.state);
     var users =
         users(
             spec ->
@@ -98,8 +98,8 @@ record ResourceViews(ViewContext survey) {
                         .map(NetworkAttachmentConfig::getTarget),
                     Stream.ofNullable(NetworkCatalog.needsIngress(spec) ? ingress : null)
                         .map(Network::getId)));
-    return NetworkCatalog.all(survey.state).stream()
-        .filter(network -> survey.sight.sees(Kinds.NETWORK, network))
+    return NetworkCatalog.all(context.state).stream()
+        .filter(network -> context.scope.sees(Kinds.NETWORK, network))
         .map(
             network -> {
               var spec = network.getSpec();
@@ -134,17 +134,17 @@ record ResourceViews(ViewContext survey) {
                 .apply(volume)
                 .addAll(
                     services.stream()
-                        .flatMap(service -> survey.standing(service).tasks.stream())
+                        .flatMap(service -> context.standing(service).tasks.stream())
                         .filter(rated -> !SlotHistory.wasNeverAssigned(rated.task()))
-                        .map(rated -> survey.nodeName(rated.task().getNodeId()))
+                        .map(rated -> context.nodeName(rated.task().getNodeId()))
                         .toList()));
-    for (var node : ClaimHolders.of(survey.state)) {
+    for (var node : ClaimHolders.of(context.state)) {
       for (var claim : node.getVolumeClaimsList()) {
         if (NodePaths.isPath(claim.getVolume())) {
           continue;
         }
-        if (survey.sight.seesAll()
-            || survey.sight.sees(survey.state.serviceByName(claim.getService()))) {
+        if (context.scope.seesAll()
+            || context.scope.sees(context.state.serviceByName(claim.getService()))) {
           nodesOf.apply(claim.getVolume()).add(NodeNames.of(node));
         }
       }
@@ -177,8 +177,8 @@ record ResourceViews(ViewContext survey) {
                             route ->
                                 Stream.of(
                                     route.getCertificateSecret(), route.getBasicAuthSecret()))));
-    return survey.state.objects(kind).values().stream()
-        .filter(file -> !file.getSuperseded() && survey.sight.sees(kind, file))
+    return context.state.objects(kind).values().stream()
+        .filter(file -> !file.getSuperseded() && context.scope.sees(kind, file))
         .map(
             file -> {
               var name = file.getSpec().getName();

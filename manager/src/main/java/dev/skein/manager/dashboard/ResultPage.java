@@ -21,7 +21,7 @@ record ResultPage<R>(List<R> rows, int total, Tally tally) {
   private static final int ROWS = 50;
   private static final int ROWS_MAX = 200;
 
-  /// What filters and sorts a row. The row is built only if it is on the page.
+  /// The values that filter and sort a row. The row is built only if it is on the page.
   ///
   /// @param words what a search looks at beside the name
   record Entry<R>(
@@ -32,7 +32,7 @@ record ResultPage<R>(List<R> rows, int total, Tally tally) {
       Supplier<Stream<String>> words,
       Supplier<R> row) {}
 
-  /// An entry with what it is sorted by: first the rank, then the key.
+  /// An entry with its sort order: first the rank, then the key.
   private record Ranked<R>(long rank, String key, Entry<R> entry) {}
 
   /// @param entries equal ones keep this order

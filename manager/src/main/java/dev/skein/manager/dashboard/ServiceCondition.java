@@ -34,20 +34,20 @@ import org.jspecify.annotations.Nullable;
 /// The condition of a service and of its tasks. It only counts, which is much cheaper than an
 /// explanation.
 final class ServiceCondition {
-  /// A restarted task counts as failing until it has outlived the one before it by this time.
-  private static final Duration PROBATION = Duration.ofSeconds(5);
+  /// A restarted task counts as failing until it has outlived its predecessor by this time.
+  private static final Duration FAILING_MARGIN = Duration.ofSeconds(5);
 
-  /// It counts as degraded until it has run twice as long as the one before it, and this time. A
-  /// first crash after a longer run is an accident, and no loop.
+  /// A restarted task counts as degraded until it has run twice as long as its predecessor, and
+  /// this time. A first crash after a longer run is an accident, not a crash loop.
   private static final Duration STABLE = Duration.ofSeconds(30);
 
-  /// Any crash after a longer run is an accident.
+  /// Any crash after a longer run than this is an accident.
   private static final Duration LOOP_MAX = Duration.ofMinutes(5);
 
   final Service service;
   final Condition condition;
 
-  /// Without those that have completed for good.
+  /// The number of wanted tasks, without those that have completed for good.
   final long wanted;
 
   /// The tasks that should run, with their conditions.
@@ -112,7 +112,7 @@ final class ServiceCondition {
     return wanted == 0 ? CONDITION_IDLE : CONDITION_HEALTHY;
   }
 
-  /// The slots with a task that runs.
+  /// The number of slots with a running task.
   long running() {
     return running;
   }
@@ -121,7 +121,7 @@ final class ServiceCondition {
     return tasks.stream().anyMatch(each -> each.task.getNodeId().equals(nodeId));
   }
 
-  /// The tasks that run the current spec.
+  /// The number of tasks that run the current spec.
   long updated() {
     return tasks.stream().filter(each -> isRunning(each.task) && isCurrent(each.task)).count();
   }
@@ -144,7 +144,7 @@ final class ServiceCondition {
     return revisions;
   }
 
-  /// Of any task of the service.
+  /// Returns the condition of any task of the service.
   Condition conditionOf(Task task) {
     var state = task.getStatus().getState();
     if (TaskStates.isTerminal(state)) {
@@ -170,7 +170,7 @@ final class ServiceCondition {
     return TaskStates.wantsToRun(task) && !JobRuns.isComplete(task);
   }
 
-  /// A server that is restarted whenever it ends has no good way to end.
+  /// For a server that is restarted whenever it ends, every exit is a crash.
   private boolean hasCrashed(Task task) {
     if (!JobRuns.isComplete(task)) {
       return task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN;
@@ -194,11 +194,11 @@ final class ServiceCondition {
         || age.compareTo(ran.multipliedBy(2).plus(STABLE)) > 0) {
       return CONDITION_HEALTHY;
     }
-    return age.compareTo(ran.plus(PROBATION)) > 0 ? CONDITION_DEGRADED : CONDITION_FAILING;
+    return age.compareTo(ran.plus(FAILING_MARGIN)) > 0 ? CONDITION_DEGRADED : CONDITION_FAILING;
   }
 
-  /// The crashed task that this one replaces; an empty one if the history no longer has it. Null
-  /// if this one is no restart.
+  /// Returns the crashed task that this task replaces, an empty task if the history no longer has
+  /// it, or null if this task is not a restart.
   @Nullable Task crashBefore(Task task) {
     if (task.getRestarts() == 0) {
       return null;

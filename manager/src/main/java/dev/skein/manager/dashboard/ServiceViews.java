@@ -35,16 +35,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/// Services, with their rollouts and routes.
-record ServiceViews(ViewContext survey) {
+/// Builds the views of services, with their rollouts and routes.
+record ServiceViews(ViewContext context) {
   private static final int ADDRESSES_MAX = 10;
   private static final int REFUSALS_MAX = 50;
   private static final int CHANGES_MAX = 200;
   private static final int ROUTES_MAX = 200;
 
   ServiceRows list(ViewQuery query) throws Rejection {
-    var node = query.getNode().isEmpty() ? "" : Lookup.node(survey.state, query.getNode()).getId();
-    var standings = survey.services(query).map(survey::standing);
+    var node = query.getNode().isEmpty() ? "" : Lookup.node(context.state, query.getNode()).getId();
+    var standings = context.services(query).map(context::standing);
     var page =
         ResultPage.of(
             standings.filter(each -> node.isEmpty() || each.isOn(node)).map(this::entry), query);
@@ -61,17 +61,17 @@ record ServiceViews(ViewContext survey) {
         service.getSpec().getName(),
         standing.condition,
         service.getUpdatedAt(),
-        () -> survey.load(List.of(service)),
+        () -> context.load(List.of(service)),
         () -> words(service),
         () -> row(standing));
   }
 
-  /// A search must not find what the caller may not read.
+  /// Returns the words to search. A search must not find text that the caller may not read.
   private Stream<String> words(Service service) {
     var words = Stream.<String>builder().add(image(service.getSpec().getTaskTemplate()));
     var labels = service.getSpec().getLabelsMap();
     labels.forEach(
-        (key, value) -> words.add(survey.sight.seesLabel(key) ? key + "=" + value : key));
+        (key, value) -> words.add(context.scope.seesLabel(key) ? key + "=" + value : key));
     return Stream.concat(words.build(), addresses(service));
   }
 
@@ -92,7 +92,7 @@ record ServiceViews(ViewContext survey) {
             .setSummary(standing.condition == CONDITION_HEALTHY ? "" : reason(standing))
             .addAllAddresses(addresses(service).limit(ADDRESSES_MAX).toList())
             .setUpdatedAt(service.getUpdatedAt());
-    survey.load(List.of(service)).ifPresent(row::setLoad);
+    context.load(List.of(service)).ifPresent(row::setLoad);
     var task = service.getSpec().getTaskTemplate();
     if (Vms.isVm(task)) {
       row.setMachine(VmText.size(Vms.filled(task.getVm(), Map.of())));
@@ -108,7 +108,7 @@ record ServiceViews(ViewContext survey) {
     }
     var words =
         container.getCommandCount() > 0 ? container.getCommandList() : container.getArgsList();
-    return words.isEmpty() || !survey.sight.seesValues()
+    return words.isEmpty() || !context.scope.seesValues()
         ? runtime.id()
         : ViewText.shortened(runtime.id() + ": " + words.getFirst());
   }
@@ -121,7 +121,7 @@ record ServiceViews(ViewContext survey) {
             .map(ServiceViews::port));
   }
 
-  /// As in `service ls`: `*:8080->80/tcp`.
+  /// Formats a port as `service ls` does: `*:8080->80/tcp`.
   private static String port(PortConfig port) {
     var address = port.getHostAddr();
     var where = address.isEmpty() ? "*" : address.contains(":") ? "[" + address + "]" : address;
@@ -129,10 +129,10 @@ record ServiceViews(ViewContext survey) {
     return where + ":" + port.getPublishedPort() + "->" + target;
   }
 
-  /// The sentence of the service's explanation that tells best why it is not healthy.
+  /// Returns the sentence of the service's explanation that best says why it is not healthy.
   String reason(ServiceCondition standing) {
     var service = standing.service;
-    var explained = ServiceExplanation.withoutRefusals(survey.state, service, survey.now);
+    var explained = ServiceExplanation.withoutRefusals(context.state, service, context.now);
     var worst =
         standing.tasks.stream()
             .filter(rated -> Conditions.isBad(rated.condition()) && !UpdateStates.isPaused(service))
@@ -140,7 +140,7 @@ record ServiceViews(ViewContext survey) {
             .map(ServiceCondition.Rated::task);
     var text = explained.getSentences(Math.min(1, explained.getSentencesCount() - 1));
     if (worst.isPresent()) {
-      var restart = new TaskViews(survey).restart(standing, worst.get());
+      var restart = new TaskViews(context).restart(standing, worst.get());
       text =
           restart.isEmpty()
               ? explained.getSlotsList().stream()
@@ -148,14 +148,14 @@ record ServiceViews(ViewContext survey) {
                   .map(SlotExplanation::getSentence)
                   .findAny()
                   .orElse(explained.getSentences(0))
-              : new TaskViews(survey).name(service, worst.get()) + " " + restart + ".";
+              : new TaskViews(context).name(service, worst.get()) + " " + restart + ".";
     }
-    return survey.sentence(service, text);
+    return context.sentence(service, text);
   }
 
   ServiceView get(ViewQuery query, RecentEvents timeline) throws Rejection {
-    var service = Lookup.service(survey.sight, query.getRef());
-    var standing = survey.standing(service);
+    var service = Lookup.service(context.scope, query.getRef());
+    var standing = context.standing(service);
     var spec = service.getSpec();
     var view =
         ServiceView.newBuilder()
@@ -167,12 +167,12 @@ record ServiceViews(ViewContext survey) {
                     && !UpdateStates.isRollingBack(service)
                     && Canary.isInForce(service))
             .setHasImage(RuntimeKind.of(spec.getTaskTemplate()).hasImage())
-            .addAllFacts(SettingsText.of(survey.state, survey.sight.redacted(service)))
+            .addAllFacts(SettingsText.of(context.state, context.scope.redacted(service)))
             .addAllRoutes(routes(List.of(service)))
-            .addAllEvents(timeline.of(survey, "service.id", service.getId()));
+            .addAllEvents(timeline.of(context, "service.id", service.getId()));
     if (Vms.isVm(spec.getTaskTemplate())) {
       view.addAllHardware(
-          SettingsText.ofMachine(survey.sight.redacted(service).getSpec().getTaskTemplate()));
+          SettingsText.ofVm(context.scope.redacted(service).getSpec().getTaskTemplate()));
     }
     if (!Mode.of(spec).isPerNode() && !spec.hasAutoscale()) {
       view.setReplicas(SharedVolumes.tasks(spec));
@@ -182,19 +182,19 @@ record ServiceViews(ViewContext survey) {
     }
     if (service.hasPreviousSpec()) {
       view.addAllChanges(
-          shown(RevisionDiff.between(survey.state, service.getPreviousSpec(), spec)));
+          shown(RevisionDiff.between(context.state, service.getPreviousSpec(), spec)));
     }
     return view.build();
   }
 
   List<FieldChange> shown(List<FieldChange> changes) {
-    return changes.stream().limit(CHANGES_MAX).map(survey.sight::redacted).toList();
+    return changes.stream().limit(CHANGES_MAX).map(context.scope::redacted).toList();
   }
 
-  /// Most waiting slots are refused for the same reasons, so only the first one lists them.
+  /// Most waiting slots are refused for the same reasons, so only the first slot lists them.
   private ExplainServiceResponse explanation(Service service) {
-    var answer = ServiceExplanation.of(survey.state, service, survey.now).toBuilder();
-    answer.addAllSentences(RouteProblems.sentences(survey.state, service, survey.now));
+    var answer = ServiceExplanation.of(context.state, service, context.now).toBuilder();
+    answer.addAllSentences(RouteProblems.sentences(context.state, service, context.now));
     var isListed = false;
     for (var slot : answer.getSlotsBuilderList()) {
       var refusals = slot.getRefusalsList().stream().limit(isListed ? 0 : REFUSALS_MAX).toList();
@@ -203,7 +203,7 @@ record ServiceViews(ViewContext survey) {
           .setSentence(ViewText.timeless(slot.getSentence()));
       isListed |= !refusals.isEmpty();
     }
-    return survey.sight.redacted(service, answer.build());
+    return context.scope.redacted(service, answer.build());
   }
 
   Rollout rollout(ServiceCondition standing) {
@@ -226,14 +226,14 @@ record ServiceViews(ViewContext survey) {
         .setCondition(isOver ? CONDITION_HEALTHY : standing.condition)
         .setDone(isOver ? standing.wanted : Math.min(standing.updated(), standing.wanted))
         .setTotal(standing.wanted)
-        .setMessage(survey.sentence(service, update.getMessage()))
+        .setMessage(context.sentence(service, update.getMessage()))
         .setStartedAt(update.getStartedAt())
         .build();
   }
 
   List<RouteSummary> routes(List<Service> services) {
     return services.stream()
-        .flatMap(service -> RouteListing.of(survey.state, service, survey.now))
+        .flatMap(service -> RouteListing.of(context.state, service, context.now))
         .limit(ROUTES_MAX)
         .toList();
   }

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 
 /// The settings of a service or a node in words. The object is redacted already.
 final class SettingsText {
-  /// Of each fact; the rest are counted.
+  /// The maximum number of values shown for each fact. The rest are only counted.
   private static final int VALUES_MAX = 100;
 
   /// A field's path: its setting, the key of an element, and the rest.
@@ -32,11 +32,11 @@ final class SettingsText {
       Pattern.compile(
           "(?s)(?:(?:TaskTemplate|ContainerSpec|EndpointSpec)\\.)*(\\w+)(?:\\[(.*)])?\\.?(.*)");
 
-  /// Fields whose names the service's own fields have too.
+  /// Matches nested fields that have the same names as the service's own fields.
   private static final Pattern NAMESAKE =
       Pattern.compile("^(?:TaskTemplate\\.)?(Container|Endpoint)Spec\\.(Labels|Mode)");
 
-  /// What a service's row shows, and what only Skein needs.
+  /// Matches the fields that a service's row already shows, and those that only Skein needs.
   private static final Pattern LEFT_OUT =
       Pattern.compile("^Name$|^Mode\\.|\\.Placement\\.Platforms|(ForceUpdate|SecretID|ConfigID)$");
 
@@ -47,7 +47,7 @@ final class SettingsText {
 
   private SettingsText() {}
 
-  /// With all settings that differ from their defaults.
+  /// Returns the facts of a service, with all settings that differ from their defaults.
   static List<Fact> of(ClusterState state, Service service) {
     var sheet = new SettingsText();
     sheet.add("ID", service.getId());
@@ -81,7 +81,7 @@ final class SettingsText {
     return sheet.facts;
   }
 
-  /// `FailureAction` is `failure action`. A key in brackets is the user's text.
+  /// Spells out a path: `FailureAction` becomes `failure action`. A key in brackets is user text.
   private static String words(String path) {
     var parts = path.split("(?=\\[)", 2);
     var words = NEXT_WORD.matcher(UNIT.matcher(parts[0]).replaceAll("")).replaceAll(" ");
@@ -96,8 +96,8 @@ final class SettingsText {
         : Stream.of(element.getKey() + (values.isEmpty() ? "" : ": ") + String.join(", ", values));
   }
 
-  /// Also with the defaults, which a service's settings leave out.
-  static List<Fact> ofMachine(TaskSpec task) {
+  /// Returns a VM's settings, including the defaults, which a service's settings leave out.
+  static List<Fact> ofVm(TaskSpec task) {
     var hardware = Vms.filled(task.getVm(), Map.of());
     var sheet = new SettingsText();
     sheet.add("Size", VmText.size(hardware));

@@ -36,12 +36,12 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Stacks, including those that only Docker's client has deployed.
-record StackSummaries(ViewContext survey) {
+/// Summarizes stacks, including those that only Docker's client has deployed.
+record StackSummaries(ViewContext context) {
   StackRows list(ViewQuery query) {
     var members = new TreeMap<String, List<Service>>();
     recorded().forEach(stack -> members.put(stack.getSpec().getName(), new ArrayList<>()));
-    survey
+    context
         .services()
         .forEach(
             each ->
@@ -59,13 +59,13 @@ record StackSummaries(ViewContext survey) {
 
   /// The stacks with revisions.
   Stream<Stack> recorded() {
-    return survey.state.objects(Kinds.STACK).values().stream()
-        .filter(stack -> survey.sight.seesStack(stack.getSpec().getName()));
+    return context.state.objects(Kinds.STACK).values().stream()
+        .filter(stack -> context.scope.seesStack(stack.getSpec().getName()));
   }
 
   private @Nullable Stack recorded(String name) {
-    var stack = survey.state.byName(Kinds.STACK, name);
-    return stack != null && stack.getSpec().getName().equals(name) && survey.sight.seesStack(name)
+    var stack = context.state.byName(Kinds.STACK, name);
+    return stack != null && stack.getSpec().getName().equals(name) && context.scope.seesStack(name)
         ? stack
         : null;
   }
@@ -78,7 +78,7 @@ record StackSummaries(ViewContext survey) {
     var updated = latest.getCreatedAt();
     var conditions = new Conditions();
     for (var service : services) {
-      var standing = survey.standing(service);
+      var standing = context.standing(service);
       conditions.add(standing.condition);
       row.setRunningTasks(row.getRunningTasks() + standing.running());
       row.setWantedTasks(row.getWantedTasks() + standing.wanted);
@@ -91,10 +91,10 @@ record StackSummaries(ViewContext survey) {
         name,
         row.getCondition(),
         updated,
-        () -> survey.load(services),
+        () -> context.load(services),
         () -> services.stream().map(service -> service.getSpec().getName()),
         () -> {
-          survey.load(services).ifPresent(row::setLoad);
+          context.load(services).ifPresent(row::setLoad);
           return row.build();
         });
   }
@@ -114,32 +114,32 @@ record StackSummaries(ViewContext survey) {
   StackView get(ViewQuery query, RecentEvents timeline) throws Rejection {
     var name = query.getRef();
     var stack = recorded(name);
-    var services = survey.services().filter(each -> ViewContext.stack(each).equals(name)).toList();
+    var services = context.services().filter(each -> ViewContext.stack(each).equals(name)).toList();
     if (name.isEmpty() || (stack == null && services.isEmpty())) {
       throw Rejection.notFound("stack %s not found", name);
     }
     var view =
         StackView.newBuilder()
             .setStack(entry(name, services).row().get())
-            .addAllRoutes(new ServiceViews(survey).routes(services))
-            .addAllEvents(timeline.ofStack(survey, name));
+            .addAllRoutes(new ServiceViews(context).routes(services))
+            .addAllEvents(timeline.ofStack(context, name));
     if (stack != null) {
       view.setStatus(status(stack));
-      view.addAllRevisions(StackViews.history(survey.sight, name).getRevisionsList().reversed());
+      view.addAllRevisions(StackViews.history(context.scope, name).getRevisionsList().reversed());
     }
     return view.build();
   }
 
   private StackStatus status(Stack stack) throws Rejection {
     var request = StackRequest.newBuilder().setName(stack.getSpec().getName()).build();
-    var status = StackViews.status(survey.sight, request, survey.now).toBuilder();
+    var status = StackViews.status(context.scope, request, context.now).toBuilder();
     for (var service : status.getServicesBuilderList()) {
       service.setMessage(ViewText.timeless(service.getMessage()));
     }
     return status.build();
   }
 
-  /// Of a stack that deploys. The tasks of services that have yet to be created count too.
+  /// Returns the rollout of a deploying stack. Tasks of services yet to be created count too.
   Rollout rollout(Stack stack) throws Rejection {
     var latest = Stacks.latest(stack);
     var rollout =
@@ -150,7 +150,7 @@ record StackSummaries(ViewContext survey) {
             .setCondition(CONDITION_CHANGING)
             .setStartedAt(latest.getCreatedAt());
     var specs = new HashMap<String, ServiceSpec>();
-    Stacks.definition(survey.state, latest)
+    Stacks.definition(context.state, latest)
         .getServicesList()
         .forEach(each -> specs.put(each.getSpec().getName(), each.getSpec()));
     for (var service : status(stack).getServicesList()) {
@@ -172,9 +172,9 @@ record StackSummaries(ViewContext survey) {
     if (stack == null) {
       throw Rejection.notFound("stack %s not found, or without revisions", query.getRef());
     }
-    var view = RevisionDiff.ofRevision(survey.state, stack, query.getRevision()).toBuilder();
+    var view = RevisionDiff.ofRevision(context.state, stack, query.getRevision()).toBuilder();
     for (var change : view.getChangesBuilderList()) {
-      var fields = new ServiceViews(survey).shown(change.getFieldsList());
+      var fields = new ServiceViews(context).shown(change.getFieldsList());
       change.clearFields().addAllFields(fields);
     }
     return view.build();

@@ -17,26 +17,26 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/// Tasks.
-record TaskViews(ViewContext survey) {
-  /// Within a slot, the newest first.
+/// Builds the views of tasks.
+record TaskViews(ViewContext context) {
+  /// Orders tasks by slot, and newest first within a slot.
   private static final Comparator<Task> BY_SLOT =
       Comparator.comparingInt(Task::getSlot)
           .thenComparing(Task::getCreatedAt, (a, b) -> Times.compare(b, a));
 
   TaskRows list(ViewQuery query) throws Rejection {
-    var node = query.getNode().isEmpty() ? "" : Lookup.node(survey.state, query.getNode()).getId();
-    var waits = new WaitReasons(survey.state);
+    var node = query.getNode().isEmpty() ? "" : Lookup.node(context.state, query.getNode()).getId();
+    var waits = new WaitReasons(context.state);
     var entries = new ArrayList<ResultPage.Entry<TaskRow>>();
-    for (var service : survey.services(query).toList()) {
+    for (var service : context.services(query).toList()) {
       var tasks =
           new ArrayList<>(
               node.isEmpty()
-                  ? survey.state.tasksOfService(service.getId())
-                  : survey.state.tasksOfServiceOnNode(service.getId(), node));
+                  ? context.state.tasksOfService(service.getId())
+                  : context.state.tasksOfServiceOnNode(service.getId(), node));
       tasks.removeIf(task -> !query.getAll() && !isPresent(service, task));
       tasks.sort(BY_SLOT);
-      tasks.forEach(task -> entries.add(entry(survey.standing(service), waits.explained(task))));
+      tasks.forEach(task -> entries.add(entry(context.standing(service), waits.explained(task))));
     }
     var page = ResultPage.of(entries.stream(), query);
     return TaskRows.newBuilder()
@@ -49,7 +49,7 @@ record TaskViews(ViewContext survey) {
   /// Whether the task fills its slot, or is still stopping.
   private boolean isPresent(Service service, Task task) {
     return (TaskStates.wantsToRun(task) && JobRuns.isPresent(service, task))
-        || SlotHistory.mayStillRun(task, survey.state);
+        || SlotHistory.mayStillRun(task, context.state);
   }
 
   private ResultPage.Entry<TaskRow> entry(ServiceCondition standing, Task task) {
@@ -57,20 +57,20 @@ record TaskViews(ViewContext survey) {
         name(standing.service, task),
         standing.conditionOf(task),
         task.getStatus().getTimestamp(),
-        () -> survey.load(Stream.of(task)),
-        () -> Stream.of(task.getId(), survey.nodeName(task.getNodeId()), image(standing, task)),
+        () -> context.load(Stream.of(task)),
+        () -> Stream.of(task.getId(), context.nodeName(task.getNodeId()), image(standing, task)),
         () -> row(standing, task));
   }
 
-  /// `web.3`, or `agent.HOSTNAME` in a global service.
+  /// Returns a task's name: `web.3`, or `agent.HOSTNAME` in a global service.
   String name(Service service, Task task) {
     var place =
-        task.getSlot() == 0 ? survey.nodeName(task.getNodeId()) : Integer.toString(task.getSlot());
+        task.getSlot() == 0 ? context.nodeName(task.getNodeId()) : Integer.toString(task.getSlot());
     return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
   }
 
   private String image(ServiceCondition standing, Task task) {
-    return new ServiceViews(survey).image(standing.revisions().of(task).getTask());
+    return new ServiceViews(context).image(standing.revisions().of(task).getTask());
   }
 
   private TaskRow row(ServiceCondition standing, Task task) {
@@ -79,22 +79,22 @@ record TaskViews(ViewContext survey) {
             .setId(task.getId())
             .setName(name(standing.service, task))
             .setService(standing.service.getSpec().getName())
-            .setNode(survey.nodeName(task.getNodeId()))
+            .setNode(context.nodeName(task.getNodeId()))
             .setNodeId(task.getNodeId())
             .setState(task.getStatus().getState())
             .setCondition(standing.conditionOf(task))
-            .setMessage(survey.sentence(task, message(standing, task)))
+            .setMessage(context.sentence(task, message(standing, task)))
             .setCurrent(standing.isCurrent(task))
             .setImage(image(standing, task))
             .setSince(task.getStatus().getTimestamp());
-    survey.load(Stream.of(task)).ifPresent(row::setLoad);
+    context.load(Stream.of(task)).ifPresent(row::setLoad);
     if (task.getStatus().hasVm()) {
       row.setMachine(VmText.of(task.getStatus().getVm()));
-      for (var job : VolumeJobs.unfinished(survey.state)) {
+      for (var job : VolumeJobs.unfinished(context.state)) {
         if (job.getTaskId().equals(task.getId())) {
           row.setMigrationId(job.getId());
           if (row.getMessage().isEmpty()) {
-            row.setMessage("is migrating to " + survey.nodeName(job.getTargetNodeId()));
+            row.setMessage("is migrating to " + context.nodeName(job.getTargetNodeId()));
           }
         }
       }
@@ -107,25 +107,26 @@ record TaskViews(ViewContext survey) {
     if (TaskStates.isTerminal(status.getState())) {
       return status.getErr();
     }
-    if (survey.isLost(task)) {
+    if (context.isLost(task)) {
       return "its node is down";
     }
     if (!TaskStates.wantsToRun(task)) {
       return "is stopping";
     }
-    if (survey.now.isBefore(Times.instant(task.getFrozenUntil()))) {
+    if (context.now.isBefore(Times.instant(task.getFrozenUntil()))) {
       return "is frozen for a backup";
     }
     return status.getErr().isEmpty() ? restart(standing, task) : status.getErr();
   }
 
-  /// Follows the name of a task whose only trouble is the crash before it; otherwise empty. It is
-  /// the same while the task waits, starts and runs, so that a crash loop can be read.
+  /// Returns the text after the name of a task whose only problem is its predecessor's crash, or an
+  /// empty string. The text stays the same while the task waits, starts and runs, so that a crash
+  /// loop is readable.
   String restart(ServiceCondition standing, Task task) {
     var crashed = standing.crashBefore(task);
     if (crashed == null
         || !task.getStatus().getErr().isEmpty()
-        || survey.isLost(task)
+        || context.isLost(task)
         || !Conditions.isBad(standing.conditionOf(task))) {
       return "";
     }

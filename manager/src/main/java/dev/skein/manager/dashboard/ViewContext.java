@@ -28,10 +28,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/// All that one answer is made of, as one caller may see it. It works out each part at most once,
-/// when that is first needed. Owned by one thread.
+/// The data for one response, as one caller may see it. Each part is computed at most once, on
+/// first use. Owned by one thread.
 final class ViewContext {
-  final ReadScope sight;
+  final ReadScope scope;
   final ClusterState state;
   final Instant now;
 
@@ -43,7 +43,7 @@ final class ViewContext {
 
   /// @param stats the nodes' fresh reports, by node id
   ViewContext(ReadScope scope, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
-    this.sight = scope;
+    this.scope = scope;
     this.state = scope.state();
     this.stats = stats;
     this.peers = peers;
@@ -55,18 +55,18 @@ final class ViewContext {
     }
   }
 
-  /// Without those that are being removed.
+  /// Returns the services, without those that are being removed.
   Stream<Service> services() {
     return state.services().values().stream()
-        .filter(service -> !service.getPendingDelete() && (sight.seesAll() || sight.sees(service)));
+        .filter(service -> !service.getPendingDelete() && (scope.seesAll() || scope.sees(service)));
   }
 
-  /// Those of the query's stack, and its one service, if it names them.
+  /// Returns the services, limited to the query's stack and service if it names them.
   Stream<Service> services(ViewQuery query) throws Rejection {
     var named =
         query.getService().isEmpty()
             ? services()
-            : Stream.of(Lookup.service(sight, query.getService()));
+            : Stream.of(Lookup.service(scope, query.getService()));
     return named.filter(each -> query.getStack().isEmpty() || stack(each).equals(query.getStack()));
   }
 
@@ -83,7 +83,7 @@ final class ViewContext {
     return !task.getNodeId().isEmpty() && !liveNodes.contains(task.getNodeId());
   }
 
-  /// Empty for no node.
+  /// Returns the node's name, or an empty string for no node.
   String nodeName(String id) {
     var node = state.node(id);
     return node == null ? id : NodeNames.of(node);
@@ -102,9 +102,9 @@ final class ViewContext {
     return peers.stream().filter(peer -> peer.member().id().equals(raftId));
   }
 
-  /// One of Skein's sentences about a service, a task or a stack, as an answer has it.
+  /// Prepares one of Skein's sentences about a service, a task or a stack for a response.
   String sentence(Message about, String text) {
-    return ViewText.timeless(sight.sentence(about, text));
+    return ViewText.timeless(scope.sentence(about, text));
   }
 
   // ---- Loads, which are empty without a fresh report

@@ -5,7 +5,7 @@ import java.util.regex.Pattern;
 
 /// The texts of views.
 final class ViewText {
-  /// The most characters of a text or a value in an answer.
+  /// The maximum length of a text or a value in a response.
   static final int CHARACTERS_MAX = 500;
 
   private static final Pattern COUNTDOWN = Pattern.compile(", in \\d+ s(?=[,.])");
@@ -18,7 +18,7 @@ final class ViewText {
         : text.substring(0, text.offsetByCodePoints(0, CHARACTERS_MAX - 1)) + "…";
   }
 
-  /// A sentence without the seconds that are left, which would make each answer differ.
+  /// Removes the remaining seconds from a sentence, since they would make each response differ.
   static String timeless(String sentence) {
     return shortened(COUNTDOWN.matcher(sentence).replaceAll(""));
   }
@@ -28,13 +28,13 @@ final class ViewText {
     return digest < 0 ? image : image.substring(0, digest);
   }
 
-  /// The first few, and how many more there are.
+  /// Lists the first few names, and says how many more there are.
   static String some(Collection<String> names, int most) {
     var first = String.join(", ", names.stream().limit(most).toList());
     return names.size() <= most ? first : first + " and " + (names.size() - most) + " more";
   }
 
-  /// Orders names for people: in any case, and `web.2` before `web.10`.
+  /// Returns a key that orders names for people: ignoring case, and `web.2` before `web.10`.
   static String sortKey(String name) {
     var key = new StringBuilder();
     var digits = 0;

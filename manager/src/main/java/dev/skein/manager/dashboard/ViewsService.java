@@ -28,7 +28,7 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.function.Supplier;
 
-/// Serves the views. Only the leader can. Each call blocks its own virtual thread.
+/// Serves the views, only on the leader. Each call blocks its own virtual thread.
 public final class ViewsService extends ViewsGrpc.ViewsImplBase {
   private final ClusterStore store;
   private final Supplier<List<PeerStatus>> peers;
@@ -50,7 +50,7 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
     this.clock = clock;
   }
 
-  /// Notes who leads. A manager that starts finds a leader, and can't tell when that was elected.
+  /// Records the leader. A manager that starts finds a leader, and can't tell when it was elected.
   public synchronized void leaderIs(String raftId) {
     if (!lastLeader.isEmpty() && !lastLeader.equals(raftId)) {
       store.state().nodes().values().stream()
@@ -110,7 +110,7 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
     answer(
         observer,
         context -> {
-          if (!context.sight.isAdmin()) {
+          if (!context.scope.isAdmin()) {
             throw Rejection.denied(Principals.CURRENT.get(), UserRole.USER_ROLE_ADMIN);
           }
           return new DrainDryRun(

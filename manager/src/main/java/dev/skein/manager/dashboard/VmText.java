@@ -11,23 +11,23 @@ import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.stream.Stream;
 
-/// Virtual machines in words.
+/// Describes VMs in words.
 final class VmText {
 
   private VmText() {}
 
-  /// `2 CPUs, 4 GiB`
+  /// Formats a VM's size, for example `2 CPUs, 4 GiB`.
   static String size(VmSpec hardware) {
     var cpus = hardware.getCpus();
     return cpus + (cpus == 1 ? " CPU, " : " CPUs, ") + bytes(hardware.getMemoryBytes());
   }
 
-  /// `KVM, 2 CPUs, 4 GiB`
+  /// Formats a VM's status, for example `KVM, 2 CPUs, 4 GiB`.
   static String of(VmStatus status) {
     return of(status.getAccelerator()) + ", " + size(status.getHardware());
   }
 
-  /// Empty for a node that runs no machines.
+  /// Describes a node's VM support, or returns an empty string if the node runs no VMs.
   static String of(VmSupport support) {
     return support.getQemuVersion().isEmpty()
         ? ""

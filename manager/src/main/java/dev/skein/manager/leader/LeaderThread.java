@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/// A duty that runs on a new virtual thread for each leadership, with the leader's rights.
+/// A routine that runs on a new virtual thread for each leadership, with the leader's rights.
 public abstract class LeaderThread implements LeaderRoutine {
   private final String name;
   private @Nullable Thread thread;
@@ -18,7 +18,8 @@ public abstract class LeaderThread implements LeaderRoutine {
   /// Works until its thread is interrupted, which ends the leadership.
   protected abstract void run() throws InterruptedException;
 
-  /// Waits for `length`, or until the thread is unparked. False once the leadership has ended.
+  /// Waits for `length`, or until the thread is unparked. Returns false once the leadership has
+  /// ended.
   protected static boolean pause(Duration length) {
     LockSupport.parkNanos(length.toNanos());
     return !Thread.currentThread().isInterrupted();

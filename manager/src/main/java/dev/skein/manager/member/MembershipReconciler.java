@@ -150,7 +150,7 @@ public final class MembershipReconciler {
     return true;
   }
 
-  /// A Raft member without a node, left by an interrupted join; null if there is none.
+  /// Returns a Raft member without a node, left by an interrupted join, or null if there is none.
   private @Nullable String stray() {
     // Read the state last: it then has the nodes of all joins that have ended.
     var members = raft.members();

@@ -28,7 +28,7 @@ public final class DurationRules {
     }
   }
 
-  /// Like [#check], with a minimum for a duration that is `given`.
+  /// Works like [#check], with a minimum for a duration that is `given`.
   public static void checkAtLeast(
       String name, boolean given, Duration duration, java.time.Duration least) throws Rejection {
     if (!given) {
@@ -41,13 +41,13 @@ public final class DurationRules {
     }
   }
 
-  /// Like [#checkAtLeast], but 0 means unset, as in Docker.
+  /// Works like [#checkAtLeast], but 0 means unset, as in Docker.
   public static void checkZeroOrAtLeast(String name, Duration duration, java.time.Duration least)
       throws Rejection {
     checkAtLeast(name, !Times.duration(duration).isZero(), duration, least);
   }
 
-  /// A duration as users write it: `1h30m`, `0.1s`.
+  /// Formats a duration as users write it: `1h30m`, `0.1s`.
   public static String text(java.time.Duration duration) {
     // Java's format, PT1H30M0.5S, has the same units.
     return duration.toString().substring(2).toLowerCase(Locale.ROOT);

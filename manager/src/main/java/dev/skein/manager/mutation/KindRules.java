@@ -11,7 +11,7 @@ import dev.skein.state.Kind;
 public interface KindRules<M extends Message> {
   Kind<M> kind();
 
-  /// Its first change must create the object.
+  /// Validates a new object. The result's first change must create the object.
   Admitted create(ClusterState state, M asked, String id) throws Rejection;
 
   /// Refuses, unless the kind's objects can be changed.

@@ -18,11 +18,11 @@ import java.time.Instant;
 /// A requested change. It carries all ids and times, so that
 /// [dev.skein.manager.admission.Admission] can repeat its decision on a newer state.
 public sealed interface Mutation {
-  /// A mutation that needs nothing but the state, and so brings its own rules.
+  /// A mutation that depends only on the state, and so implements its own rules.
   non-sealed interface WithRules extends Mutation {
     Admitted decide(ClusterState state) throws Rejection;
 
-    /// The lowest role that may ask for it.
+    /// The lowest role that may request the mutation.
     default UserRole role() {
       return UserRole.USER_ROLE_ADMIN;
     }
@@ -77,12 +77,12 @@ public sealed interface Mutation {
   /// @param id id of the new object
   record CreateObject(CreateObjectRequest request, String id) implements Mutation {}
 
-  /// Changes the spec of such an object.
+  /// Changes the spec of an object of a kind without mutations of its own.
   ///
   /// @param id id of a new version
   record UpdateObject(UpdateObjectRequest request, String id, Instant now) implements Mutation {}
 
-  /// Removes such an object.
+  /// Removes an object of a kind without mutations of its own.
   record RemoveObject(RemoveObjectRequest request) implements Mutation {}
 
   /// Changes the cluster's spec, join tokens, unlock key or root.

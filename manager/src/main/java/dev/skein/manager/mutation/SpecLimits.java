@@ -69,7 +69,7 @@ public final class SpecLimits {
     }
   }
 
-  /// Such a field is unsigned on the wire: -1 from a client is a huge number, negative in Java.
+  /// Checks a field that is unsigned on the wire: a client's -1 is a huge number, negative in Java.
   public static void checkUnsigned(String name, long value) throws Rejection {
     if (value < 0) {
       throw Rejection.invalid("%s %s is too large", name, Long.toUnsignedString(value));

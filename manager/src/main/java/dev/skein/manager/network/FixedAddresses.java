@@ -39,20 +39,20 @@ public final class FixedAddresses {
     return task.getNetworksList().stream().anyMatch(config -> !of(config).isEmpty());
   }
 
-  /// The address with its prefix length; null if none of the subnets can give it to a task.
+  /// Returns the address with its prefix length, or null if no subnet can give it to a task.
   public static @Nullable String in(List<IpamConfig> subnets, String address) {
     for (var config : subnets) {
       try {
         return new Subnet(config).fixed(address);
       } catch (IllegalArgumentException elsewhere) {
-        // The next subnet may have it.
+        // The next subnet may contain the address.
       }
     }
     return null;
   }
 
-  /// The [Claims] that only the services which name them may get. A service that a deployment has
-  /// yet to create counts too.
+  /// Returns the [Claims] that are reserved for the services which name them. A service that a
+  /// deployment has yet to create counts too.
   public static Set<String> reserved(ClusterState state) {
     var reserved = new HashSet<String>();
     state.services().values().forEach(each -> reserved.addAll(claims(state, each.getSpec())));
@@ -80,7 +80,7 @@ public final class FixedAddresses {
                     .map(whole -> Claims.in(network.getId(), whole)));
   }
 
-  /// Why the service can't have its addresses in one network, whatever others have; null if it can.
+  /// Returns why the service can't have its addresses in one network, apart from clashes, or null.
   public static @Nullable String objection(
       ServiceSpec spec, NetworkAttachmentConfig config, List<IpamConfig> subnets) {
     if (Mode.of(spec).isPerNode() || spec.hasAutoscale() || SharedVolumes.tasks(spec) > 1) {
@@ -100,7 +100,7 @@ public final class FixedAddresses {
         .orElse(null);
   }
 
-  /// Who else has or asks for one of the addresses; null if nobody does.
+  /// Returns who else has or asks for one of the addresses, or null if nobody does.
   ///
   /// @param yielding the names of the services whose fixed addresses don't count
   public static @Nullable String clash(

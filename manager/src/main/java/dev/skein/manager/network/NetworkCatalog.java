@@ -48,7 +48,7 @@ public final class NetworkCatalog {
     return all;
   }
 
-  /// The network with this id, else the one with this name, else those whose ids begin with it.
+  /// Returns the network with this id, else the one with this name, else those with this id prefix.
   public static List<Network> matching(ClusterState state, String ref) {
     var stored = state.objects(Kinds.NETWORK).get(ref);
     stored = stored != null ? stored : state.byName(Kinds.NETWORK, ref);
@@ -73,7 +73,7 @@ public final class NetworkCatalog {
     return all(state).stream().filter(each -> each.getSpec().getIngress()).findAny().orElse(null);
   }
 
-  /// Has the pool's first subnet, as in Docker.
+  /// Returns the predefined ingress network, which has the pool's first subnet, as in Docker.
   private static Network predefinedIngress(ClusterState state) {
     var subnet = new Cidr(pools(state).getFirst().network(), subnetSize(state));
     return Network.newBuilder()
@@ -108,7 +108,7 @@ public final class NetworkCatalog {
     return Objects.requireNonNullElse(state.cluster(), Cluster.getDefaultInstance());
   }
 
-  /// Something that needs the network, for example `service web`; null if nothing does. Tasks that
+  /// Returns a user of the network, for example `service web`, or null if there is none. Tasks that
   /// are stopping don't count: the network's removal waits for them.
   public static @Nullable String user(ClusterState state, Network network) {
     for (var service : state.services().values()) {

@@ -25,7 +25,7 @@ public final class DirtyKeys {
   private boolean stacks;
   private boolean volumeJobs;
   private boolean everything;
-  private final SlotHistories lineages = new SlotHistories();
+  private final SlotHistories histories = new SlotHistories();
 
   /// Marks everything in the state: for a new leader, or after missed commits.
   public static DirtyKeys everythingIn(ClusterState state) {
@@ -64,7 +64,7 @@ public final class DirtyKeys {
     } else if (change.is(Kinds.IMAGE)) {
       images = true;
     } else if (change.is(Kinds.STACK_DEFINITION)) {
-      // It keeps versions and images.
+      // A stack definition keeps versions and images in use.
       superseded = true;
       images = true;
     } else if (change.is(Kinds.CLUSTER) || change.is(Kinds.NETWORK)) {
@@ -72,7 +72,7 @@ public final class DirtyKeys {
     }
   }
 
-  /// A stack may have lost its last object when one gives up its name.
+  /// A stack may have lost its last object when an object gives up its name.
   private static <M extends Message> boolean concernsStacks(ObjectChange<M> change) {
     var kind = change.kind();
     var after = change.after();
@@ -98,7 +98,7 @@ public final class DirtyKeys {
     var slot = Slot.of(task);
     tasks.add(task.getId());
     slots.add(slot);
-    lineages.forget(slot);
+    histories.forget(slot);
   }
 
   public boolean isClean() {
@@ -129,7 +129,7 @@ public final class DirtyKeys {
     return stacks || everything;
   }
 
-  /// Whether a job on volumes has changed, or its time has come.
+  /// Whether a volume job has changed or is due.
   public boolean volumeJobs() {
     return volumeJobs || everything;
   }
@@ -144,12 +144,12 @@ public final class DirtyKeys {
     return cluster;
   }
 
-  /// Ids of services, which may be gone.
+  /// The ids of the marked services, which may be gone.
   public Set<String> services() {
     return Collections.unmodifiableSet(services);
   }
 
-  /// Ids of nodes, which may be gone.
+  /// The ids of the marked nodes, which may be gone.
   public Set<String> nodes() {
     return Collections.unmodifiableSet(nodes);
   }
@@ -160,7 +160,7 @@ public final class DirtyKeys {
     return Collections.unmodifiableSet(slots);
   }
 
-  /// Ids of tasks, which may be gone.
+  /// The ids of the marked tasks, which may be gone.
   public Set<String> tasks() {
     return Collections.unmodifiableSet(tasks);
   }
@@ -182,9 +182,9 @@ public final class DirtyKeys {
     slots.addAll(chosen);
   }
 
-  /// The lineages of the state being planned on. Its differences from the state of the last call
-  /// must have been marked.
-  public SlotHistories lineages(ClusterState state) {
-    return lineages.in(state);
+  /// Returns the slot histories of the state being planned on. That state's differences from the
+  /// state of the last call must have been marked.
+  public SlotHistories histories(ClusterState state) {
+    return histories.in(state);
   }
 }

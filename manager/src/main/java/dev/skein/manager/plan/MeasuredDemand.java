@@ -4,9 +4,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/// What services and nodes were measured to need, without a margin. All profiles share one axis:
-/// the 168 hours of the week, the 24 of the day, or the finer steps of a shorter history. So values
-/// of the same step may be added. What was never measured is missing from the maps.
+/// The measured needs of services and nodes, without a margin. All profiles share one axis: the 168
+/// hours of the week, the 24 of the day, or the finer steps of a shorter history. So values of the
+/// same step may be added. The maps omit services and nodes that were never measured.
 ///
 /// @param stepNames at least one, such as `Monday 14:00 UTC` or `14:00 UTC`
 /// @param measured the length of the cluster's history, without its gaps
@@ -23,7 +23,7 @@ public record MeasuredDemand(
     Map<String, Profile> nodes,
     Map<String, Profile> ownLoads,
     List<String> warnings) {
-  /// The factor by which reservations and plans exceed what was measured.
+  /// The factor by which reservations and plans exceed the measured values.
   public static final double MARGIN = 1.15;
 
   public MeasuredDemand {
@@ -40,8 +40,8 @@ public record MeasuredDemand(
     return stepNames.size();
   }
 
-  /// For each step, the highest average of CPU and the peak of memory on any day or in any week. A
-  /// step that was never measured has the highest values of the others.
+  /// A profile has, for each step, the highest average of CPU and the peak of memory on any day or
+  /// in any week. A step that was never measured has the highest values of the other steps.
   public static final class Profile {
     private final double[] cpus;
     private final double[] memoryBytes;
@@ -61,7 +61,7 @@ public record MeasuredDemand(
       return memoryBytes[step];
     }
 
-    /// The length of the history behind it, without gaps.
+    /// The length of the history that the profile is based on, without gaps.
     public Duration measured() {
       return measured;
     }

@@ -21,7 +21,7 @@ public record RecordedWait(Instant from, Duration length) {
     return from.isAfter(now.plus(AHEAD_MAX));
   }
 
-  /// When the wait is over.
+  /// Returns the time at which the wait is over.
   public Instant end(Instant now) {
     return isImpossible(from, now) ? now : from.plus(length);
   }

@@ -4,6 +4,6 @@ import java.time.Instant;
 
 /// A request to examine a key again at a given time, even if it has not changed.
 public record Wakeup(DirtyKey key, Instant at) {
-  /// Earlier than any reading of a clock.
+  /// A time that is earlier than any reading of a clock.
   static final Instant AT_ONCE = Instant.EPOCH;
 }

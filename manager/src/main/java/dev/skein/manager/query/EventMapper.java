@@ -36,8 +36,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Converts commits to events, with Docker's types, actions and attribute names. Docker has no task
-/// events; theirs are Skein's own. As in Docker's container events, the attributes include labels:
-/// those of the object, or of a task's service. Pure.
+/// events, so those are Skein's own. As in Docker's container events, the attributes include
+/// labels: those of the object, or of a task's service. Pure.
 final class EventMapper {
   private EventMapper() {}
 
@@ -81,7 +81,7 @@ final class EventMapper {
     return change.object().getSuperseded() ? null : named(commit, change);
   }
 
-  /// Null unless the stack comes or goes, or a deployment begins or ends.
+  /// Returns an event if the stack is created or removed or a deployment begins or ends, else null.
   static Event.@Nullable Builder stack(Commit commit, ObjectChange<Stack> change) {
     var event = named(commit, change);
     var before = change.before();
@@ -106,7 +106,7 @@ final class EventMapper {
     return isSame ? null : event;
   }
 
-  /// Null unless the job begins or enters another phase.
+  /// Returns an event if the job begins or enters another phase, else null.
   static Event.@Nullable Builder volumeJob(Commit commit, ObjectChange<VolumeJob> change) {
     var job = change.object();
     var before = change.before();
@@ -127,7 +127,8 @@ final class EventMapper {
         : event;
   }
 
-  /// Null unless the image comes or goes, or its tags or its number of copies change.
+  /// Returns an event if the image is added or removed, or its tags or number of copies change,
+  /// else null.
   static Event.@Nullable Builder storedImage(Commit commit, ObjectChange<Image> change) {
     var event = named(commit, change).putAttributes("name", StoredImages.name(change.object()));
     var before = change.before();
@@ -215,7 +216,7 @@ final class EventMapper {
     return service.getSpec().getTaskTemplate().getContainerSpec().getImage();
   }
 
-  /// Null if neither the actual nor the desired state changed.
+  /// Returns an event if the task's actual or desired state changed, else null.
   static Event.@Nullable Builder task(Commit commit, ObjectChange<Task> change) {
     var before = change.before();
     var after = change.after();
@@ -264,7 +265,7 @@ final class EventMapper {
     return service != null ? service : commit.before().service(id);
   }
 
-  /// An event of any other kind, with the object's name and labels.
+  /// Returns an event of any other kind, with the object's name and labels.
   static <M extends Message> Event.Builder named(Commit commit, ObjectChange<M> change) {
     var event = event(change.kind().toString(), change.before(), change.after());
     labels(event, change.kind().labels(change.object()));
@@ -297,7 +298,8 @@ final class EventMapper {
     return word(ObjectView.desired(task), "TASK_STATE_");
   }
 
-  /// An enum constant as in the API: in lower case, without its prefix; empty for `UNSPECIFIED`.
+  /// Formats an enum constant as the API does: in lower case, without its prefix, and empty for
+  /// `UNSPECIFIED`.
   private static String word(Enum<?> value, String prefix) {
     var name = value.name().replace(prefix, "");
     return name.equals("UNSPECIFIED") ? "" : name.toLowerCase(Locale.ROOT);

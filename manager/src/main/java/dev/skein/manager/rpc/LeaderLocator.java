@@ -56,7 +56,7 @@ public final class LeaderLocator {
   }
 
   /// Waits for a change of leader, at most [#LOOK_AGAIN_MS]. After a spurious wake-up, the caller
-  /// only looks again earlier.
+  /// only checks again earlier.
   ///
   /// @return the nanoseconds waited
   @SuppressWarnings("WaitNotInLoop")

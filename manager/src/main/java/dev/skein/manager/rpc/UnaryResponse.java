@@ -16,7 +16,7 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Ends a unary RPC with its answer, or with an error status for the user.
+/// Ends a unary RPC with its response, or with an error status for the user.
 public final class UnaryResponse {
 
   /// Maximum duration of a call in seconds. The caller's deadline may be earlier.
@@ -26,7 +26,7 @@ public final class UnaryResponse {
 
   private UnaryResponse() {}
 
-  /// Computes an answer.
+  /// Computes a response.
   @FunctionalInterface
   public interface Work<T> {
     T call() throws StatusException, InterruptedException;

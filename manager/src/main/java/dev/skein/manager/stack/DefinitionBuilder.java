@@ -42,8 +42,8 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// Makes a definition of a request: what it deploys, and beside that what else of the stack runs
-/// and stays. New data becomes versions that have no name yet.
+/// Builds a definition from a request: the objects that it deploys, and the stack's other objects
+/// that run and stay. New data becomes versions that have no name yet.
 final class DefinitionBuilder {
 
   private final ClusterState state;
@@ -136,7 +136,7 @@ final class DefinitionBuilder {
     return definition;
   }
 
-  /// Create the new versions of secrets and configs.
+  /// Returns the changes that create the new versions of secrets and configs.
   List<Change> versions() {
     return versions;
   }
@@ -208,7 +208,8 @@ final class DefinitionBuilder {
     files.values().forEach(add);
   }
 
-  /// The id of a version with this data: the present one, one that a revision keeps, or a new one.
+  /// Returns the id of a version with this data: the current version, a version that a revision
+  /// keeps, or a new version.
   private String version(Kind<Config> kind, ConfigSpec spec) {
     var id = ids.apply(kind + " " + spec.getName());
     var present = state.byName(kind, spec.getName());

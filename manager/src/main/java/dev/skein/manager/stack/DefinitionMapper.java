@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 final class DefinitionMapper {
   private DefinitionMapper() {}
 
-  /// All that belongs to the stack, as it runs.
+  /// Returns a definition of all the stack's objects as they run.
   static StackDefinition.Builder ofRunning(ClusterState state, String stack) {
     var definition = StackDefinition.newBuilder();
     for (var service : Stacks.members(state, Kinds.SERVICE, stack).values()) {
@@ -68,7 +68,7 @@ final class DefinitionMapper {
     return named.build();
   }
 
-  /// The spec with the present versions of its external secrets and configs, where they exist.
+  /// Returns the spec with the current versions of its external secrets and configs, if they exist.
   static ServiceSpec withExternalFiles(ClusterState state, ServiceSpec spec) {
     return withFiles(
         spec,
@@ -88,8 +88,8 @@ final class DefinitionMapper {
     return changed.build();
   }
 
-  /// The spec with the running image and its platforms, if that is the same image. A name without a
-  /// digest means the running digest of its tag.
+  /// Returns the spec with the running image and its platforms, if that is the same image. A name
+  /// without a digest means the running digest of its tag.
   static ServiceSpec withRunningImage(ServiceSpec spec, Service running) {
     var task = running.getSpec().getTaskTemplate();
     var present = task.getContainerSpec().getImage();
@@ -114,7 +114,7 @@ final class DefinitionMapper {
     return kept.build();
   }
 
-  /// Whether both deploy the same.
+  /// Whether both definitions deploy the same objects.
   static boolean isSame(StackDefinition a, StackDefinition b) {
     var others = new HashMap<String, StackService>();
     b.getServicesList().forEach(each -> others.put(each.getSpec().getName(), each));

@@ -77,7 +77,7 @@ final class DeploymentDryRun {
       }
     }
     services();
-    // Hosts may change together with their certificate, so only the routes at the end count.
+    // Host names may change together with their certificate, so only the final routes count.
     for (var file : definition.getSecretsList()) {
       problems.check("secret " + file.getSpec().getName(), () -> checkRoutes(first, file));
     }
@@ -108,7 +108,7 @@ final class DeploymentDryRun {
     return isHealthy && answer.getChangesCount() == 0;
   }
 
-  /// What belongs to the stack in one state and no longer in a later one.
+  /// Returns the objects that belong to the stack in one state and no longer in a later state.
   static List<StackChange> removals(ClusterState before, ClusterState after, String stack) {
     var removals = new ArrayList<StackChange>();
     for (var kind : Stacks.KINDS) {
@@ -136,7 +136,7 @@ final class DeploymentDryRun {
       answer.addChanges(change(Kinds.NETWORK, spec.getName(), StackAction.STACK_ACTION_CREATE));
       return;
     }
-    // Admission writes the spec in its own way, so a twin shows how this one would be stored.
+    // Admission normalizes the spec, so a trial creation shows how this network would be stored.
     var trial = new TrialState(scratch.state(), scratch.now());
     trial.apply(List.of(ChangeSets.remove(Kinds.NETWORK, present.getId())));
     var wanted = spec;
@@ -241,8 +241,8 @@ final class DeploymentDryRun {
     }
   }
 
-  /// Frees what the service gives up in the course of the deployment: ports and routes may move to
-  /// others.
+  /// Frees the ports and routes that the service gives up during the deployment, since they may
+  /// move to other services.
   private void makeWay(ServiceStep step) throws Rejection {
     var running = step.running();
     if (running == null) {
@@ -292,7 +292,7 @@ final class DeploymentDryRun {
     answer.addChanges(update);
   }
 
-  /// Names the tasks that the service's spec on the scratch state replaces.
+  /// Names the tasks that the service's spec in the trial state replaces.
   private void addTasks(
       StackChange.Builder update, ClusterState before, Service running, boolean all) {
     var after = Objects.requireNonNull(scratch.state().serviceByName(running.getSpec().getName()));

@@ -33,10 +33,10 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// How the deployment of a stack's latest revision stands. Depends only on the replicated state and
-/// the time.
+/// The progress of the deployment of a stack's latest revision. Depends only on the replicated
+/// state and the time.
 final class DeploymentTracker {
-  /// How long a service may go on crashing after another one has started, which it may need: a
+  /// How long a service may go on crashing after the start of another service that it may need: a
   /// database without a health check runs long before it answers.
   static final Duration START_GRACE = Duration.ofSeconds(30);
 
@@ -120,7 +120,7 @@ final class DeploymentTracker {
     return new Member(wanted, health.status().setState(STACK_SERVICE_STATE_DONE), health);
   }
 
-  /// Tasks of a removed service of this name may still write to the volumes of the new one.
+  /// Tasks of a removed service of this name may still write to the volumes of the new service.
   private boolean isLeaving(String name) {
     return state.services().values().stream()
         .filter(each -> each.getPendingDelete() && each.getSpec().getName().equals(name))
@@ -172,7 +172,7 @@ final class DeploymentTracker {
         };
   }
 
-  /// Fails a service whose tasks end again and again, unless it may just wait for another one.
+  /// Fails a service whose tasks end again and again, unless it may just wait for another service.
   private void judgeRestarts(Member member) {
     var health = member.health();
     var next = health == null ? null : health.failingTask();
@@ -238,8 +238,8 @@ final class DeploymentTracker {
         .allMatch(member -> List.of(states).contains(member.status().getState()));
   }
 
-  /// Why the deployment has failed; null if it goes on. The failure of a service that others need
-  /// only optionally counts once these are done.
+  /// Returns why the deployment has failed, or null if it goes on. The failure of a service that
+  /// others need only optionally counts once those others are done.
   @Nullable Failure failure() {
     var isOver = allAre(STACK_SERVICE_STATE_DONE, STACK_SERVICE_STATE_FAILED);
     for (var member : members.values()) {
@@ -261,7 +261,7 @@ final class DeploymentTracker {
     return !dependencies.isEmpty() && dependencies.stream().allMatch(Dependency::getOptional);
   }
 
-  /// The failure at the timeout. It names the services that hold the others up first.
+  /// Returns the failure at the timeout, which first names the services that hold the others up.
   Failure overdue(Duration timeout) {
     var late =
         members.values().stream()
@@ -303,7 +303,7 @@ final class DeploymentTracker {
     return task == null ? "" : task.getId();
   }
 
-  /// When the next monitoring period ends; null if none runs.
+  /// Returns when the next monitoring period ends, or null if none runs.
   @Nullable Instant changesAt() {
     Instant first = null;
     for (var member : members.values()) {

@@ -34,7 +34,7 @@ final class FixedAddressRequests {
         .forEach(yielding::add);
   }
 
-  /// The spec without the addresses that it can't have. Call it once for each service.
+  /// Returns the spec without the addresses that it can't have. Call this once for each service.
   ServiceSpec granted(ServiceSpec spec, List<String> warnings) {
     var kept = spec.toBuilder();
     for (var config : kept.getTaskTemplateBuilder().getNetworksBuilderList()) {

@@ -31,7 +31,7 @@ final class OrphanedServices {
         .anyMatch(name -> service.matches(Pattern.quote(name) + "(-pre-[0-9]+)?"));
   }
 
-  /// Why a request without `--prune` can't deploy a service beside an orphan; null if it can.
+  /// Returns why a request without `--prune` can't deploy a service beside an orphan, or null.
   static @Nullable String conflict(ClusterState state, Service orphan, ServiceSpec wanted) {
     var source = handedOver(state, orphan, wanted);
     var mayWrite =

@@ -28,7 +28,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/// The steps for a stack's networks, secrets and configs. Each does nothing if it is done already.
+/// The steps for a stack's networks, secrets and configs. Each step is idempotent.
 final class ResourceSteps {
   static final List<Kind<Config>> FILES = List.of(Kinds.SECRET, Kinds.CONFIG);
 
@@ -78,8 +78,8 @@ final class ResourceSteps {
         new Mutation.CreateObject(CreateObjectRequest.newBuilder().setObject(network).build(), id));
   }
 
-  /// Gives the versions that are about to take over their names to the services outside the stack,
-  /// as any new version does. The stack's own services get them with their specs.
+  /// Gives the services outside the stack the versions that are about to take over their names, as
+  /// for any new version. The stack's own services get these versions with their specs.
   ///
   /// @return the services that were changed
   static List<Service> rotateOthers(TrialState trial, String stack, StackDefinition definition)
@@ -145,7 +145,7 @@ final class ResourceSteps {
     }
   }
 
-  /// Takes the name from a version. It stays for as long as a revision or a task needs it.
+  /// Takes the name from a version. The version stays as long as a revision or a task needs it.
   static void retire(TrialState trial, Kind<Config> kind, Config version) throws Rejection {
     trial.update(kind, version.toBuilder().clearSpec().setSuperseded(true).build());
   }

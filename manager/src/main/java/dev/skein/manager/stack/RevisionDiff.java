@@ -20,11 +20,11 @@ import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 
-/// What an update of a service or a revision of a stack has changed. Pure.
+/// The changes that an update of a service or a revision of a stack has made. Pure.
 public final class RevisionDiff {
   private RevisionDiff() {}
 
-  /// With the names of networks in place of their ids.
+  /// Compares two specs, with the names of networks in place of their ids.
   public static List<FieldChange> between(ClusterState state, ServiceSpec was, ServiceSpec is) {
     return SpecDiff.between(
         DefinitionMapper.withNetworkNames(state, was),

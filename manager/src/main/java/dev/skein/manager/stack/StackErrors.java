@@ -8,7 +8,8 @@ import java.util.Set;
 
 /// The errors of one request, which the user gets all at once.
 final class StackErrors {
-  /// An error travels in a header of at most 8 KiB, in which some characters take three bytes.
+  /// The size limit of an error, which is sent in a header of at most 8 KiB, where some characters
+  /// take three bytes.
   private static final int BYTES_MAX = 5_000;
 
   private static final int LINE_CHARACTERS = 400;

@@ -74,7 +74,7 @@ final class StopStartSteps {
     }
   }
 
-  /// The changes for one service, or none if there is only waiting left.
+  /// Returns the changes for one service, or none if only waiting is left.
   List<Change> changes() {
     return changes;
   }

@@ -17,7 +17,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 
-/// A private copy of the state, on which each step sees those before it. Owned by one thread.
+/// A private copy of the state, on which each step sees the earlier steps. Owned by one thread.
 final class TrialState {
   private static final Admission ADMISSION = new Admission(List::of, new SecureRandom());
 
@@ -66,7 +66,7 @@ final class TrialState {
     return admitted.warnings();
   }
 
-  /// Refuses an object that the log would not take: a deployment would try it for ever.
+  /// Refuses an object that the log would not take, since a deployment would retry it for ever.
   <M extends Message> void update(Kind<M> kind, M object) throws Rejection {
     var change = ChangeSets.update(kind, object);
     var limit = ChangeSets.bytesMax(change) - STAMP_BYTES;
@@ -76,7 +76,7 @@ final class TrialState {
     apply(List.of(change));
   }
 
-  /// Applies all or none.
+  /// Applies all of the changes or none.
   void apply(List<Change> more) throws Rejection {
     var set = ChangeSets.of(now, more);
     var applied = state.apply(state.index() + 1, List.of(set));

@@ -20,17 +20,17 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Judges the cluster before and after one node's daemon is replaced. Trouble that was there before
-/// does not count against the new daemon.
+/// Judges the cluster before and after one node's daemon is replaced. Problems that existed before
+/// don't count against the new daemon.
 ///
 /// @param reachable Raft ids of the managers that answer the leader, its own included
 record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
-  /// Tasks that a baseline names. The others count only through their services.
+  /// The maximum number of tasks that a baseline names. The rest count only through their services.
   private static final int TASKS_MAX = 500;
 
   private record Problem(long size, String text) {}
 
-  /// Why the cluster can't risk the node now.
+  /// Returns why the cluster can't risk upgrading the node now.
   Optional<String> obstacle() {
     if (!NodeStates.isReady(node)) {
       return Optional.of("it is not ready");
@@ -74,7 +74,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
     return baseline.build();
   }
 
-  /// A task of the node that has failed since the baseline. Waiting does not mend that.
+  /// Returns a task of the node that has failed since the baseline. Waiting does not fix that.
   Optional<String> lostTask(UpgradeBaseline before) {
     for (var id : before.getTaskIdsList()) {
       var task = state.task(id);
@@ -85,7 +85,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
     return Optional.empty();
   }
 
-  /// Something that is worse than in the baseline.
+  /// Describes something that is worse than in the baseline.
   Optional<String> regression(UpgradeBaseline before) {
     for (var capability : node.getDescription().getCapabilitiesList()) {
       if (!capability.getAvailable()

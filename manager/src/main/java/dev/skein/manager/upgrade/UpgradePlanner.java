@@ -51,10 +51,10 @@ record UpgradePlanner(
     Duration steady) {
   private static final int REFUSALS_SHOWN = 50;
 
-  /// A silent node is given up after this many trial times: to install, to try and to go back.
+  /// A silent node is given up after this many trial periods: to install, to try and to roll back.
   private static final int TRIALS_MAX = 3;
 
-  /// The upgrade as it should be now.
+  /// Returns the upgrade as it should be now.
   Upgrade next() {
     var step = Upgrades.unsettled(upgrade());
     if (step != null) {
@@ -152,7 +152,7 @@ record UpgradePlanner(
     return with(next, node, UPGRADE_STEP_STATE_INSTALLING).setBaseline(health.baseline());
   }
 
-  /// Workers, then managers, then the leader.
+  /// Orders the nodes: workers, then managers, then the leader.
   private Comparator<Node> order() {
     return Comparator.comparing((Node node) -> node.getId().equals(leaderId))
         .thenComparing(Node::hasManagerStatus)

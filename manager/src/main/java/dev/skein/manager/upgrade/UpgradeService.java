@@ -48,8 +48,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Serves upgrades on the leader. While one runs, a virtual thread stores what [UpgradePlanner]
-/// decides and repeats the nodes' orders. Thread-safe.
+/// Serves upgrades on the leader. While an upgrade runs, a virtual thread stores the decisions of
+/// [UpgradePlanner] and repeats the nodes' orders. Thread-safe.
 public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implements LeaderRoutine {
   private static final Logger LOG = LoggerFactory.getLogger(UpgradeService.class);
   private static final Duration ROUND = Duration.ofMillis(400);
@@ -104,8 +104,8 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     upload.delete();
   }
 
-  /// The thread stays for this leadership, because a start whose outcome is unknown may commit
-  // late.
+  /// Starts the driver thread. It stays for this leadership, because a start whose outcome is
+  /// unknown may commit late.
   private synchronized void drive() {
     if (leading && driver == null) {
       driver = Thread.ofVirtual().name("upgrade").start(new Driver());
@@ -200,7 +200,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     return text.substring(0, Math.min(text.length(), charsMax)).replaceAll("\\p{C}", " ");
   }
 
-  /// A new leader restarts these timers, so a wait can only grow.
+  /// Drives an upgrade. A new leader restarts its timers, so a wait can only grow.
   private final class Driver implements Runnable {
     private Upgrade seen = Upgrade.getDefaultInstance();
     private Instant steppedAt = config.steadyClock().instant();
@@ -262,7 +262,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
         throws StatusException, InterruptedException {
       var cluster = Objects.requireNonNull(state.cluster()).toBuilder().setUpgrade(next).build();
       if (!Upgrades.isRunning(next)) {
-        // Before the commit, which allows the next upload.
+        // Delete the package before the commit, which allows the next upload.
         upload.delete();
       }
       UnaryResponse.await(

@@ -394,7 +394,7 @@ class DeployerTest extends StackWorld {
     denied(
         () ->
             new DeployerRights(caller(), world.state(), world.state())
-                .requirePlain(service("shop_agent"), ""));
+                .requireUnprivileged(service("shop_agent"), ""));
     removeByHand("shop_agent");
     rotate("shop_key", "shop");
   }

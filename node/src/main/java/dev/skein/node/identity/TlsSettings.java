@@ -42,7 +42,7 @@ final class TlsSettings {
     return NettySslContextChannelCredentials.create(context(builder));
   }
 
-  /// For a server that also accepts callers without a certificate.
+  /// Returns the credentials of a server that also accepts callers without a certificate.
   static ServerCredentials server(KeyManager keys, TrustManager trust) {
     var builder =
         SslContextBuilder.forServer(keys).trustManager(trust).clientAuth(ClientAuth.OPTIONAL);

@@ -32,7 +32,7 @@ public final class StandaloneMode {
     return running == null ? null : running.local();
   }
 
-  /// Null while the worker does not run.
+  /// Returns the worker's images, or null while the worker does not run.
   public @Nullable NodeImages packedImages() {
     var running = worker;
     return running == null ? null : running.packedImages();

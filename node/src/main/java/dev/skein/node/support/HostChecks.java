@@ -32,7 +32,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Checks this machine: its disks, its open files and what its kernel and containerd can do.
+/// Checks this host's disks, its open files, and the abilities of its kernel and containerd.
 final class HostChecks {
   private static final long MIB = 1 << 20;
   private static final long FREE_BYTES_MIN = 64 * MIB;

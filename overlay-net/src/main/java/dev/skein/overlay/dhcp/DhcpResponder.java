@@ -63,7 +63,7 @@ public final class DhcpResponder {
 
   private DhcpResponder() {}
 
-  /// Empty for a malformed message, one of an unknown card, and one that needs no answer.
+  /// Answers a message, unless it is malformed, comes from an unknown card or needs no answer.
   public static Optional<Answer> answer(Guest guest, byte[] message) {
     if (message.length < OPTIONS
         || message[0] != 1
@@ -133,7 +133,7 @@ public final class DhcpResponder {
     }
   }
 
-  /// As in DNS, without compression (RFC 3397).
+  /// Encodes domains as in DNS, without compression (RFC 3397).
   private static byte[] encode(List<String> domains) {
     var bytes = new ByteArrayOutputStream();
     for (var domain : domains) {

@@ -29,7 +29,7 @@ import org.xbill.DNS.Type;
 /// have the name; an empty list, that the name has no record of the type now.
 final class NameResolver {
 
-  /// Short, so that caches follow readiness.
+  /// The time to live is short, so that caches follow readiness.
   private static final long TTL_SECONDS = 5;
 
   private static final String TASKS = "tasks.";

@@ -31,7 +31,7 @@ public final class MigrationNetwork {
   private final Underlay node;
   private final Fabric fabric;
 
-  /// Confined to the thread that calls [#tidy].
+  /// Only the thread that calls [#tidy] uses this map.
   private final Map<String, Probe> probes = new HashMap<>();
 
   /// Does nothing yet.

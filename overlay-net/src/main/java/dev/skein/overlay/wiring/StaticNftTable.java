@@ -19,7 +19,7 @@ final class StaticNftTable {
   private final String table;
   private Map<String, Chain> applied = Map.of();
 
-  /// How the kernel lists what was applied; null until the first check after a change.
+  /// The kernel's listing of the applied table; null until the first check after a change.
   private @Nullable String listed;
 
   /// @param hook such as `nat hook output priority -100`
@@ -41,12 +41,12 @@ final class StaticNftTable {
     try {
       write(chains, changed, applied.keySet());
     } catch (IOException e) {
-      // Somebody may have removed what the change builds on.
+      // Somebody may have removed the chains that the change builds on.
       repair(chains);
     }
   }
 
-  /// Like [#apply], but looks at the kernel instead of trusting what was applied.
+  /// Works like [#apply], but looks at the kernel instead of trusting the last change.
   void repair(Map<String, Chain> chains) throws IOException {
     var found = list();
     if (!found.equals(listed) || !chains.equals(applied)) {

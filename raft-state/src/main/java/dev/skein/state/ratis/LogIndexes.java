@@ -4,14 +4,15 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
 
-/// How far this member's log reaches.
+/// The ends of this member's log.
 ///
 /// @param stored index of the last entry on the disk
 /// @param next index that the next entry will get
 record LogIndexes(long stored, long next) {
 
-  /// Null once the log is closed. Ratis may close it at any moment: when the member stops, was
-  /// removed, or could not store an entry. Callers must expect null even from a running member.
+  /// Returns the indexes, or null once the log is closed. Ratis may close it at any moment: when
+  /// the member stops, was removed, or could not store an entry. Callers must expect null even from
+  /// a running member.
   static @Nullable LogIndexes of(RaftServer.Division division) {
     RaftLog log = division.getRaftLog();
     try {

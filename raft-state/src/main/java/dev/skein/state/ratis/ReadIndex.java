@@ -73,8 +73,8 @@ final class ReadIndex {
     this.later = later;
   }
 
-  /// Whether the machine has every change that was acknowledged before this call. False means only
-  /// that no majority confirmed it.
+  /// Whether the state machine has every change that was acknowledged before this call. False means
+  /// only that no majority confirmed it.
   ///
   /// @return fails with [UnavailableException]
   CompletableFuture<Boolean> confirm() {

@@ -57,7 +57,7 @@ final class SnapshotInstaller {
     receipts.incrementAndGet();
   }
 
-  /// How many receipts were made durable.
+  /// Returns the number of receipts that were made durable.
   long receipts() {
     return receipts.get();
   }

@@ -25,7 +25,7 @@ public final class SteppedMesh implements AutoCloseable {
       new ManualIoEventLoop(null, Thread.currentThread(), EpollIoHandler.newFactory(), clock);
   private final Quota quota = new Quota(Integer.MAX_VALUE);
   private final HttpLoop loop;
-  private final HttpListener door;
+  private final HttpListener listener;
 
   /// Listens on a free port of the replica's address.
   public SteppedMesh(InetSocketAddress replica) throws IOException {
@@ -33,14 +33,14 @@ public final class SteppedMesh implements AutoCloseable {
         new ProxyTable(
             MeshConfig.defaults(replica.getAddress()), InstantSource.system(), new Deaf());
     loop = new HttpLoop(io, () -> 0, table, quota);
-    door =
+    listener =
         new HttpListener(
             StreamServer.listen(new InetSocketAddress(replica.getAddress(), 0), 16), List.of(loop));
     var port = PortConfig.newBuilder().setTargetPort(80);
     var service =
         MeshService.newBuilder()
             .setServiceId("web")
-            .addPorts(port.setPublishedPort(door.address.getPort()).build())
+            .addPorts(port.setPublishedPort(listener.address.getPort()).build())
             .addEndpoints(
                 MeshEndpoint.newBuilder()
                     .setTaskId("task")
@@ -48,11 +48,11 @@ public final class SteppedMesh implements AutoCloseable {
                     .addPorts(port.setPublishedPort(replica.getPort())));
     table.apply(
         ProxyUpdate.newBuilder().setMesh(MeshUpdate.newBuilder().addServices(service)).build());
-    door.open();
+    listener.open();
   }
 
   public InetSocketAddress address() {
-    return door.address;
+    return listener.address;
   }
 
   /// Handles the events that are ready.
@@ -68,7 +68,7 @@ public final class SteppedMesh implements AutoCloseable {
 
   @Override
   public void close() {
-    door.close();
+    listener.close();
     step();
     loop.release();
     var _ = io.shutdownGracefully(0, 0, TimeUnit.SECONDS);

@@ -29,7 +29,7 @@ final class SessionKeeper {
   private static final Logger LOG = LoggerFactory.getLogger(SessionKeeper.class);
   private static final Duration PERIOD_UNKNOWN = Duration.ofSeconds(1);
 
-  /// Hears of the current session only.
+  /// Receives the events of the current session only.
   interface Listener {
     void received(DispatcherMessage message, ManagerSession session);
 
@@ -85,7 +85,7 @@ final class SessionKeeper {
     return period != null;
   }
 
-  /// When to [#connect]; null while a session is open.
+  /// Returns the time of the next [#connect], or null while a session is open.
   @Nullable Instant connectAt() {
     return session == null ? connectAt : null;
   }

@@ -48,21 +48,21 @@ import org.jspecify.annotations.Nullable;
 /// Methods are named as `tasks.v1.Tasks/Create`, and throw [ContainerdException].
 public final class Containerd implements AutoCloseable {
 
-  /// For calls that take containerd some milliseconds.
+  /// The time limit of calls that take containerd some milliseconds.
   public static final Duration SOON = Duration.ofSeconds(30);
 
-  /// For calls that move data or start programs, on a slow disk.
+  /// The time limit of calls that move data or start programs, which allows for a slow disk.
   public static final Duration LATER = Duration.ofMinutes(15);
 
-  /// Where containerd keeps the files of images and containers.
+  /// The snapshotter that holds the files of images and containers.
   public static final String SNAPSHOTTER = "overlayfs";
 
   private static final int MESSAGE_BYTES_MAX = 32 << 20;
   private static final Metadata.Key<String> NAMESPACE = header("containerd-namespace");
   private static final Metadata.Key<String> LEASE = header("containerd-lease");
 
-  /// gRPC sets an option that unix sockets lack, and Netty warns of it at each connection. Held,
-  /// because the JDK forgets the level of a logger that nobody has.
+  /// gRPC sets an option that unix sockets lack, and Netty warns of it at each connection. This
+  /// field holds the logger, because the JDK forgets the level of an unreferenced logger.
   private static final Logger BOOTSTRAP = Logger.getLogger("io.netty.bootstrap.Bootstrap");
 
   static {
@@ -113,7 +113,7 @@ public final class Containerd implements AutoCloseable {
     return new Containerd(connection, threads, namespace, "");
   }
 
-  /// The same, where whatever is made is kept as long as the lease. Not to be closed.
+  /// Returns a client whose new objects last as long as the lease. Do not close that client.
   public Containerd under(String lease) {
     return new Containerd(connection, threads, namespace, lease);
   }
@@ -145,19 +145,19 @@ public final class Containerd implements AutoCloseable {
           channel, method(MethodType.UNARY, method, request, empty), within(limit), request);
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.UNAVAILABLE) {
-        // Or gRPC would leave it alone for two minutes after it was away for long.
+        // Without this reset, gRPC would wait two minutes after a long absence of containerd.
         connection.resetConnectBackoff();
       }
       throw new ContainerdException(method, e);
     }
   }
 
-  /// Makes a call that is answered by nothing.
+  /// Makes a call with an empty answer.
   public void run(String method, Message request) throws ContainerdException {
     call(method, request, Empty.getDefaultInstance(), SOON);
   }
 
-  /// Makes a call that is answered by nothing; false if containerd refuses it with this code.
+  /// Makes a call with an empty answer. Returns false if containerd refuses it with this code.
   public boolean runUnless(Status.Code harmless, String method, Message request, Duration limit)
       throws ContainerdException {
     try {
@@ -171,7 +171,7 @@ public final class Containerd implements AutoCloseable {
     }
   }
 
-  /// Deletes an image or a lease, if it exists, and waits until all is gone that only it needed.
+  /// Deletes an image or a lease if it exists, and waits for the garbage collection.
   public void delete(String method, String id) throws ContainerdException {
     runUnless(
         Status.Code.NOT_FOUND,
@@ -220,7 +220,7 @@ public final class Containerd implements AutoCloseable {
         .getMountsList();
   }
 
-  /// Makes a call whose answer is nothing, about something that may be gone already.
+  /// Makes a call with an empty answer, about an object that may be gone already.
   public void runUnlessGone(String method, Message request) throws ContainerdException {
     try {
       run(method, request);

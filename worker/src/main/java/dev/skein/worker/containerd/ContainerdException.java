@@ -18,7 +18,7 @@ public final class ContainerdException extends IOException {
   }
 
   private static String reason(String method, Status status) {
-    // gRPC's own words for it are "io exception".
+    // gRPC's own message is only "io exception".
     if (status.getCause() instanceof IOException broken) {
       var why = broken.getMessage();
       return "containerd does not answer" + (why == null ? "" : ": " + why);
@@ -27,13 +27,13 @@ public final class ContainerdException extends IOException {
     return "containerd: " + (description == null ? method + ": " + status.getCode() : description);
   }
 
-  /// Whether it says this.
+  /// Whether the failure has this status code.
   public boolean is(Status.Code wanted) {
     return code == wanted;
   }
 
-  /// Whether a process was to be removed that still runs. containerd 1.6 has no code of its own for
-  /// that.
+  /// Whether the call tried to remove a process that still runs. containerd 1.6 has no status code
+  /// for that.
   public boolean isTooEarly() {
     return code == Status.Code.FAILED_PRECONDITION
         || (code == Status.Code.UNKNOWN && String.valueOf(getMessage()).contains("running"));
@@ -54,13 +54,13 @@ public final class ContainerdException extends IOException {
     return code == Status.Code.UNAVAILABLE || code == Status.Code.DEADLINE_EXCEEDED;
   }
 
-  /// Whether what the call was about does not exist, or its shim ended during the call. A shim ends
-  /// when its container is removed, and containerd has no code of its own for that.
+  /// Whether the call's object does not exist, or its shim ended during the call. A shim ends when
+  /// its container is removed, and containerd has no status code for that.
   boolean isGone() {
     return isNotFound() || String.valueOf(getMessage()).contains("ttrpc: closed");
   }
 
-  /// Whether what the call was about does not exist.
+  /// Whether the call's object does not exist.
   public boolean isNotFound() {
     return code == Status.Code.NOT_FOUND;
   }

@@ -14,7 +14,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/// Reads what `docker top` and `docker stats` show from `/proc`.
+/// Reads the figures of `docker top` and `docker stats` from `/proc`.
 final class ContainerStatsReader {
   private ContainerStatsReader() {}
 

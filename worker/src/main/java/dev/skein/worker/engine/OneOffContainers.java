@@ -120,7 +120,7 @@ final class OneOffContainers {
         .map(record -> record.toBuilder().setState(state(record)).build());
   }
 
-  /// The container as its file has it. Only for a [Change].
+  /// Returns the container as its file records it. Call this only within a [Change].
   ContainerInfo record(String id) {
     return requireNonNull(records.get(id));
   }
@@ -131,11 +131,11 @@ final class OneOffContainers {
       var known = health.get(record.getId());
       return known == null ? state : state.toBuilder().setHealth(known).build();
     }
-    // Why its latest start failed.
+    // The record has the reason why the latest start failed.
     var ended =
         state.toBuilder()
             .mergeFrom(ContainerState.newBuilder().setError(record.getState().getError()).build());
-    // The file hears of an end a moment after the runtime.
+    // The file records an end a moment after the runtime does.
     var due =
         holdsNetworks(record)
             && state.getStatus().equals("exited")
@@ -173,7 +173,7 @@ final class OneOffContainers {
             .setConfig(config.toBuilder().clearHostConfig().clearNetworkingConfig())
             .setNetworkSettings(ContainerEndpoints.wanted(config, networks.bridges()));
     if (config.getHostname().isEmpty()) {
-      // The environment takes it from here.
+      // From here on, the environment holds this setting.
       info.getConfigBuilder()
           .setHostname(
               info.getNetworkSettings().containsNetworks(Networks.HOST)
@@ -221,13 +221,13 @@ final class OneOffContainers {
     }
   }
 
-  /// Part of a [Change].
+  /// Sets a container's restart policy. Call this only within a [Change].
   void save(ContainerInfo record) throws IOException {
     CheckedFile.write(directory.resolve(record.getId()), record.toByteArray(), true);
     records.put(record.getId(), record);
   }
 
-  /// Keeps other changes of the container waiting meanwhile.
+  /// Runs a change, while other changes of the container wait.
   void change(String id, Change change) throws IOException, RuntimeRejection, InterruptedException {
     var lock = locks.getOrDefault(id, new ReentrantLock());
     lock.lockInterruptibly();
@@ -238,7 +238,7 @@ final class OneOffContainers {
     }
   }
 
-  /// Part of a [Change]: gives a container other networks, at once if it has joined its own.
+  /// Within a [Change], gives a container other networks, at once if it is connected.
   void reconnect(String id, NetworkSettings wanted) throws IOException, InterruptedException {
     var record = record(id);
     var settings = isConnected(record) ? networks.rejoin(record, wanted) : wanted;
@@ -251,8 +251,8 @@ final class OneOffContainers {
         || networks.hasNamespace(record.getId());
   }
 
-  /// Part of a [Change]. The managers know a container by its name, so it has to leave its overlay
-  /// networks and join them again.
+  /// Within a [Change], renames a container. The managers know a container by its name, so it has
+  /// to leave its overlay networks and join them again.
   void rename(String id, String name) throws IOException, InterruptedException {
     checkName(name);
     var before = record(id);
@@ -273,7 +273,7 @@ final class OneOffContainers {
     }
   }
 
-  /// Part of a [Change].
+  /// Sets a container's restart policy. Call this only within a [Change].
   void setRestartPolicy(String id, HostConfig.Restart policy) throws IOException {
     var record = record(id).toBuilder();
     RestartPolicies.check(record.getHostConfigBuilder().setRestartPolicy(policy).build());
@@ -281,7 +281,7 @@ final class OneOffContainers {
     events.publish(record(id), "update");
   }
 
-  /// Part of a [Change]: removes a container, even if it runs.
+  /// Within a [Change], removes a container, even if it runs.
   void remove(ContainerInfo container, boolean withVolumes) throws IOException {
     var id = container.getId();
     runtime.remove(id);

@@ -15,7 +15,7 @@ interface ProcessSession extends Closeable {
   /// Blocks until the process has room for the bytes.
   void write(ByteString bytes) throws Exception;
 
-  /// The client sends no more.
+  /// Ends the process's input.
   void endInput() throws Exception;
 
   void resize(TerminalSize size) throws IOException;

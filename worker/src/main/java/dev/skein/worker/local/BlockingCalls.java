@@ -44,7 +44,7 @@ public final class BlockingCalls {
     void run() throws Exception;
   }
 
-  /// As [#answer], with the empty message.
+  /// Runs the action like [#answer], and answers with the empty message.
   public static void perform(StreamObserver<Empty> caller, Action action) {
     answer(
         caller,
@@ -87,7 +87,7 @@ public final class BlockingCalls {
     return Status.ALREADY_EXISTS.withDescription(message).asRuntimeException();
   }
 
-  /// What the caller is told about a failure.
+  /// Returns the status that tells the caller about a failure.
   public static Status status(Exception failure) {
     var message = failure.getMessage();
     return switch (failure) {

@@ -25,7 +25,7 @@ public final class NodeRouting implements AutoCloseable {
   private final Map<String, PasswordFile> passwordFiles = new LinkedHashMap<>();
   // The sum without its lists. It is complete once the disk or a session has given it.
   private final RoutingUpdate.Builder head = RoutingUpdate.newBuilder();
-  // Null before the first table.
+  // Whether the mesh's table has a route; null before the first table.
   private @Nullable Boolean hasRoutes;
 
   /// @param mesh see [dev.skein.ingress.IngressMesh#route]
@@ -105,7 +105,7 @@ public final class NodeRouting implements AutoCloseable {
             .build());
   }
 
-  /// Finishes the copy on the disk.
+  /// Finishes writing the copy on the disk.
   @Override
   public void close() {
     copy.close();

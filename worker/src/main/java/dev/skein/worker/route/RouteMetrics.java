@@ -8,7 +8,7 @@ import dev.skein.proto.v1.ProxyStats;
 import java.util.HashMap;
 import java.util.List;
 
-/// Reports what a node's HTTP proxy carries for routes. Stateless.
+/// Reports the traffic of routes in a node's HTTP proxy. Stateless.
 public final class RouteMetrics {
   private RouteMetrics() {}
 

@@ -49,7 +49,7 @@ final class RoutingCache implements AutoCloseable {
     }
   }
 
-  /// Returns at once.
+  /// Schedules a write, and returns at once.
   synchronized void changed() {
     outdated = true;
     if (writer == null) {

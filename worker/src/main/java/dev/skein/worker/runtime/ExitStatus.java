@@ -25,7 +25,7 @@ public record ExitStatus(
   /// The code of a killed process, used when the real code is unknown.
   public static final int LOST_CODE = 137;
 
-  /// Says that [#oomKilled] holds, where the exit code does not show it.
+  /// The message for an exit with [#oomKilled] whose code does not show the cause.
   public static final String OUT_OF_MEMORY =
       "the kernel killed a process of the task: out of memory";
 

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What a task gets only at its start, because the task that it replaces may hold it until then.
+/// The resources that a task gets only at its start, because its predecessor may hold them.
 ///
 /// @param env variables that are added to the task's, and replace those of the same name
 /// @param metadata see [TaskSpec#metadata]
@@ -38,12 +38,12 @@ public record StartResources(
   /// @param target an absolute path in the task
   public record Bind(Path source, String target, boolean readOnly) {}
 
-  /// Nothing but a network.
+  /// Returns resources that consist only of a network.
   public static StartResources of(@Nullable Network network) {
     return new StartResources(Map.of(), ByteString.EMPTY, network, List.of());
   }
 
-  /// These provisions with more variables and files.
+  /// Returns these resources with more variables and files.
   public StartResources and(Map<String, String> moreEnv, List<Bind> moreBinds) {
     var all = new LinkedHashMap<>(env);
     all.putAll(moreEnv);

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 
-/// The machine's usage since it started, and its memory in use now.
+/// The host's usage since it started, and its memory in use now.
 ///
 /// @param cpuNanos busy time of all CPUs
 /// @param memoryBytes memory that is not available to new processes
@@ -24,7 +24,7 @@ record HostCounters(
   private static final long SECTOR_BYTES = 512;
   private static final Pattern SPACES = Pattern.compile("\\s+");
 
-  /// Partitions, and devices backed by others; their traffic is counted there.
+  /// Matches partitions and stacked devices, whose traffic the underlying disks count.
   private static final Pattern NO_DISK =
       Pattern.compile("(?:loop|ram|dm-|md|sr|zram)\\d+|(?:sd|vd|hd|xvd)[a-z]+\\d+|.+p\\d+");
 

@@ -13,7 +13,7 @@ final class BandwidthLimiter {
   private final long bytesPerSecond;
   private final LongSupplier nanoTime;
 
-  /// When the bytes that were sent so far have used up the rate.
+  /// The time until which the bytes sent so far have used up the rate.
   private final AtomicLong paidUntil;
 
   /// @param bytesPerSecond 0 for no limit
@@ -23,7 +23,7 @@ final class BandwidthLimiter {
     paidUntil = new AtomicLong(nanoTime.getAsLong());
   }
 
-  /// One with the same clock.
+  /// Returns a limiter with another rate and the same clock.
   BandwidthLimiter another(long rate) {
     return new BandwidthLimiter(rate, nanoTime);
   }

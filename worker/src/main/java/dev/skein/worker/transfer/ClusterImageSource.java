@@ -20,13 +20,13 @@ import org.jspecify.annotations.Nullable;
 /// Blobs that were pushed to the cluster, for one pull or copy. They come from this node's store or
 /// from their holders, never from a registry.
 public final class ClusterImageSource implements ImageSource, AutoCloseable {
-  /// How long the holders are tried without a new byte. A new leader has heard of their ports by
-  /// then.
+  /// The time for which the holders are tried without a new byte. A new leader has heard of their
+  /// ports by then.
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 
   private static final Duration RETRY = Duration.ofMillis(250);
 
-  /// How often a blob is read again after it came with wrong content.
+  /// The most times that a blob is read again after it came with wrong content.
   private static final int REPEATS_MAX = 3;
 
   private final Transfers node;
@@ -35,7 +35,7 @@ public final class ClusterImageSource implements ImageSource, AutoCloseable {
   private final List<Blob> blobs;
   private final PeerConnections peers;
 
-  /// How often each node has failed. The others are asked first.
+  /// The number of failures of each node. Nodes without failures are asked first.
   private final Map<String, Integer> failures = new ConcurrentHashMap<>();
 
   private final Map<String, Integer> repeats = new ConcurrentHashMap<>();
@@ -101,7 +101,7 @@ public final class ClusterImageSource implements ImageSource, AutoCloseable {
     return repeats.merge(layer.getDigest(), 1, Integer::sum) <= REPEATS_MAX;
   }
 
-  /// Puts a blob into this node's store. What an earlier attempt has left of it is kept.
+  /// Puts a blob into this node's store, and resumes after the bytes of an earlier attempt.
   void copy(Blob blob) throws IOException {
     try (var partial = store.resume(blob.getDigest(), blob.getSize())) {
       while (true) {
@@ -126,7 +126,7 @@ public final class ClusterImageSource implements ImageSource, AutoCloseable {
   private final class Search implements PeerConnections.Choice {
     private final Blob blob;
 
-    /// Why each holder has failed in this round, by its id.
+    /// The reason of each holder's failure in this round, by the holder's id.
     private final Map<String, String> reasons = new LinkedHashMap<>();
 
     private long reached = -1;

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 public final class ImageReplicator {
   private static final Logger LOG = LoggerFactory.getLogger(ImageReplicator.class);
 
-  /// How long a blob that belongs to no image stays. An upload may take that long.
+  /// A blob that belongs to no image stays for this long, because an upload may take that long.
   private static final Duration UNREFERENCED = Duration.ofHours(1);
 
   private static final Duration PERIOD = Duration.ofMinutes(5);
@@ -46,7 +46,7 @@ public final class ImageReplicator {
   /// The images that were found complete in this session, by digest.
   private final Set<String> complete = ConcurrentHashMap.newKeySet();
 
-  /// For each of their blobs, when the latest image with it was found so.
+  /// The time at which each blob's latest image was found complete.
   private final Map<String, Instant> heldSince = new ConcurrentHashMap<>();
 
   private volatile Instant sessionBeganAt;
@@ -192,7 +192,7 @@ public final class ImageReplicator {
     return holdings;
   }
 
-  /// Why this node does not have all of an image, after copying it if it is to; or "".
+  /// Copies an image if the leader asks for that. Returns why the image is incomplete, or "".
   private String problem(Holding holding) throws IOException {
     try {
       if (holding.getCopy()) {
@@ -211,7 +211,7 @@ public final class ImageReplicator {
       return "";
     } catch (IOException e) {
       LOG.warn("this node does not hold {}: {}", holding.getDigest(), e.getMessage());
-      // The rest stays until the leader asks for another attempt.
+      // The remaining blobs wait until the leader asks for another attempt.
       for (var blob : holding.getBlobsList()) {
         var _ = store.touch(blob.getDigest(), wallClock.instant());
       }

@@ -37,7 +37,7 @@ final class PeerConnections implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PeerConnections.class);
   private static final Duration CONNECT_LIMIT = Duration.ofSeconds(2);
 
-  /// How fast a holder checks its copy, at the least.
+  /// The lowest speed at which a holder is expected to check its copy.
   private static final int VERIFIED_BYTES_PER_MILLI = 20_000;
 
   private static final int REASON_CHARS_MAX = 300;
@@ -50,7 +50,7 @@ final class PeerConnections implements AutoCloseable {
 
   private final Map<Peer, Queue<Connection>> idle = new ConcurrentHashMap<>();
 
-  /// Who has sent bytes of a blob, by its digest.
+  /// The nodes that have sent bytes of a blob, by the blob's digest.
   private final Map<String, Set<Peer>> senders = new ConcurrentHashMap<>();
 
   private volatile boolean closed;
@@ -202,7 +202,7 @@ final class PeerConnections implements AutoCloseable {
     }
   }
 
-  /// Has each node that sent bytes of a blob check its copy, and returns these nodes.
+  /// Asks each node that sent bytes of a blob to check its copy, and returns these nodes.
   Set<Peer> blame(Blob blob, String repository) {
     var suspects = Objects.requireNonNullElse(senders.remove(blob.getDigest()), Set.<Peer>of());
     for (var peer : suspects) {
@@ -220,7 +220,7 @@ final class PeerConnections implements AutoCloseable {
     return suspects;
   }
 
-  /// Why there is no connection with a node; "" if there is one.
+  /// Returns the reason why a node can't be reached, or "" if it can.
   String probe(Peer peer) {
     try {
       hangUp(connect(peer).socket);
@@ -273,7 +273,7 @@ final class PeerConnections implements AutoCloseable {
               .array());
     }
 
-    /// How many bytes of the blob follow.
+    /// Returns the number of the blob's bytes in the next frame.
     int nextFrame(long left) throws IOException {
       var length = BlobServer.ALIVE;
       while (length == BlobServer.ALIVE) {
@@ -303,7 +303,7 @@ final class PeerConnections implements AutoCloseable {
   }
 
   private void hangUp(Socket socket) {
-    // First, so that TLS frees its memory without waiting for the other end.
+    // The socket closes first, so that TLS frees its memory without waiting for the other end.
     closeQuietly(socket);
     closeQuietly(Objects.requireNonNullElse(sockets.remove(socket), socket));
   }
@@ -316,7 +316,7 @@ final class PeerConnections implements AutoCloseable {
     }
   }
 
-  /// Also breaks off the transfers that are under way.
+  /// Closes the connections, and breaks off the transfers that are under way.
   @Override
   public void close() {
     closed = true;

@@ -92,7 +92,7 @@ public final class RegistryImageSource implements ImageSource, AutoCloseable {
       }
     }
     failed.addAll(node.shunned());
-    // Before the claim, as other nodes may ask for the blob as soon as the leader has granted it.
+    // This precedes the claim, because other nodes may ask as soon as the leader grants it.
     var download = offset == 0 ? cache.expect(repository, blob) : null;
     try {
       var holders = alone ? List.<Peer>of() : claim(blob, failed, download != null);
@@ -114,7 +114,7 @@ public final class RegistryImageSource implements ImageSource, AutoCloseable {
     }
   }
 
-  /// The nodes that have the blob. If there are none and this node offers, it is to download it.
+  /// Returns the blob's holders. If there are none and this node offers, it must download it.
   private List<Peer> claim(Blob blob, Set<String> failed, boolean offer) {
     var request =
         ClaimRequest.newBuilder()

@@ -56,7 +56,7 @@ public final class TransferStream implements Closeable {
         write(new byte[Integer.BYTES], BlobServer.ALIVE);
       }
     } catch (IOException | InterruptedException _) {
-      // The receiving thread notices it too.
+      // The receiving thread notices the failure too.
     }
   }
 
@@ -80,7 +80,7 @@ public final class TransferStream implements Closeable {
     }
   }
 
-  /// The same as a stream, which must be flushed.
+  /// Returns a stream that works like [#send]. The caller must flush it.
   public OutputStream output(long bytesPerSecond) {
     var frames =
         new OutputStream() {
@@ -121,7 +121,7 @@ public final class TransferStream implements Closeable {
     }
   }
 
-  /// The same as a stream.
+  /// Returns a stream that works like [#receive].
   public InputStream input() {
     return new BufferedInputStream(new Frames(), BlobServer.FRAME_BYTES);
   }
@@ -150,7 +150,7 @@ public final class TransferStream implements Closeable {
     }
   }
 
-  /// Any thread may call it, to break off.
+  /// Breaks the stream off. Any thread may call this.
   @Override
   public void close() {
     PeerConnections.closeQuietly(socket);

@@ -21,11 +21,11 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Makes and opens the files of one machine, and keeps them open until QEMU has them. A container
+/// Makes and opens the files of one VM, and keeps them open until QEMU has them. A container
 /// may have written to a volume, so nothing in one is trusted and no link is followed. For one
 /// thread.
 final class DiskFiles implements AutoCloseable {
-  /// In a volume that is a further disk.
+  /// The name of the disk's file in a volume that is a further disk.
   private static final String DATA = "disk.raw";
 
   private static final String PINS = DiskBase.FILE;
@@ -43,7 +43,7 @@ final class DiskFiles implements AutoCloseable {
   /// @param file leads to the file from any process of root, until the files are closed
   record Drive(VmDisk disk, String serial, Path file, ImageDisks.@Nullable Base base) {}
 
-  /// Where files are.
+  /// The directory of a disk's files, and its volume.
   ///
   /// @param volume "" for a directory that ends with the task
   record Place(String volume, Path directory) {
@@ -58,7 +58,7 @@ final class DiskFiles implements AutoCloseable {
     }
   }
 
-  /// What a kept disk remembers of its first start.
+  /// The settings that a kept disk remembers from its first start.
   ///
   /// @param image the name and digest of the image below the layers
   /// @param files the digest of that image's files, which other labels or names don't change
@@ -82,7 +82,7 @@ final class DiskFiles implements AutoCloseable {
     return growing;
   }
 
-  /// Null if no machine has started on this place.
+  /// Reads the settings of a kept disk. Returns null if no VM has started on the disk.
   static @Nullable Pins pins(Place place) throws IOException, RuntimeRejection {
     if (!Files.exists(place.directory.resolve(PINS), LinkOption.NOFOLLOW_LINKS)) {
       if (Files.exists(place.directory.resolve(layerFile(0)), LinkOption.NOFOLLOW_LINKS)) {
@@ -201,7 +201,7 @@ final class DiskFiles implements AutoCloseable {
     return shared(file);
   }
 
-  /// A crash leaves the whole file or none.
+  /// Replaces a file, so that a crash leaves the whole file or none.
   private void replace(Place place, String name, Content content) throws IOException {
     var directory = directory(place);
     var next = name + ".next";

@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
-/// What the first bytes of a disk's file say. QEMU is always told the format, and never guesses.
+/// The format and size in a disk's header. QEMU is always told the format, and never guesses.
 ///
 /// @param format `qcow2` or `raw`
 /// @param bytes the disk's size for the guest

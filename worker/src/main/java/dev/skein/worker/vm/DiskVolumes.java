@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/// The volumes that are machines' disks. A task holds its volumes until it is removed, as a
-/// container does, but only one machine at a time may open a volume. Thread-safe.
+/// The volumes that are VMs' disks. A task holds its volumes until it is removed, as a
+/// container does, but only one VM at a time may open a volume. Thread-safe.
 final class DiskVolumes {
   private final VolumeStore store;
 
@@ -54,8 +54,8 @@ final class DiskVolumes {
     }
   }
 
-  void adopt(RunningVm machine) {
-    machine.disks().forEach(disk -> opened.put(disk.volume(), machine.id()));
+  void adopt(RunningVm vm) {
+    vm.disks().forEach(disk -> opened.put(disk.volume(), vm.id()));
   }
 
   void close(String taskId) {

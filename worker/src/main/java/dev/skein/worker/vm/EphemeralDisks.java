@@ -10,40 +10,36 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
-/// Sets the disks of machines without a kept disk aside when they end. Thread-safe; calls block.
+/// Sets the disks of VMs without a kept disk aside when they end. Thread-safe; calls block.
 record EphemeralDisks(DiscardedDisks disks, VmImages images) {
-  /// Has the task as which cloud-init knows the guest, so that an adopted guest keeps its host keys
-  /// and does not run its first commands again.
+  /// This file has the instance id by which cloud-init knows the guest, so that an adopted guest
+  /// keeps its host keys and does not run its first commands again.
   private static final String INSTANCE = "instance";
 
-  /// Call this before the machine's directory is cleaned up and its image is released.
-  void setAside(RunningVm machine, VmDirectory directory) throws IOException {
-    disks.complete(machine.id());
-    var options = machine.spec().container();
+  /// Call this before the VM's directory is cleaned up and its image is released.
+  void setAside(RunningVm vm, VmDirectory directory) throws IOException {
+    disks.complete(vm.id());
+    var options = vm.spec().container();
     if (options == null
         || Files.exists(directory.arriving())
-        || !isWritten(machine, directory.layers())) {
+        || !isWritten(vm, directory.layers())) {
       return;
     }
-    var base = images.base(machine.id(), options.spec().getImage());
-    var hardware = machine.status().getHardware();
-    Files.writeString(directory.layers().resolve(INSTANCE), machine.id());
+    var base = images.base(vm.id(), options.spec().getImage());
+    var hardware = vm.status().getHardware();
+    Files.writeString(directory.layers().resolve(INSTANCE), vm.id());
     try (var files = new DiskFiles(Map.of())) {
       files.pin(
           new DiskFiles.Place("", directory.layers()),
           new DiskFiles.Pins(
               base.image(), base.files(), hardware.getMachineType(), hardware.getCpuModel()));
     }
-    disks.keep(
-        machine.id(),
-        machine.spec().metadata(),
-        machine.sharedView().startedAt(),
-        directory.layers());
+    disks.keep(vm.id(), vm.spec().metadata(), vm.sharedView().startedAt(), directory.layers());
   }
 
   /// A QEMU that has failed at its start must not hide the disk before it.
-  private static boolean isWritten(RunningVm machine, Path layers) {
-    return machine.disks().stream()
+  private static boolean isWritten(RunningVm vm, Path layers) {
+    return vm.disks().stream()
         .filter(disk -> disk.layer() && disk.volume().isEmpty())
         .anyMatch(
             disk ->

@@ -29,7 +29,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/// A machine that has its image and its directory, and can be launched once. For one thread.
+/// A VM that has its image and its directory, and can be launched once. For one thread.
 final class PreparedVm {
   private static final String PCI_ADDRESS = "[0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}\\.[0-7]";
 
@@ -41,7 +41,7 @@ final class PreparedVm {
   private final List<ImageDisks.Base> bases;
   private final Map<MountSpec, DiskFiles.Place> places = new LinkedHashMap<>();
 
-  /// Where a mount's files are.
+  /// Finds the files of a mount.
   interface Volumes {
     DiskFiles.Place place(MountSpec mount) throws IOException, RuntimeRejection;
   }

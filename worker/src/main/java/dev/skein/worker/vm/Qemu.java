@@ -30,8 +30,8 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The node's QEMU, and what it can do here. It is examined once for each boot and version of the
-/// program, in the background, and all daemons of the machine share the result. Thread-safe.
+/// The node's QEMU and its capabilities. QEMU is examined in the background, once for each boot and
+/// version of the program, and all daemons of the host share the result. Thread-safe.
 final class Qemu {
   private static final Logger LOG = LoggerFactory.getLogger(Qemu.class);
   private static final String PROGRAM = "qemu-system-x86_64";
@@ -72,12 +72,12 @@ final class Qemu {
     this.cache = cache;
   }
 
-  /// Sets who is told when an examination in the background has ended.
+  /// Sets the listener that runs when an examination in the background has ended.
   void onChange(Runnable listener) {
     changed = listener;
   }
 
-  /// Throws with what to install.
+  /// Returns QEMU's program. Throws with the package to install if QEMU is missing.
   static Path program() throws IOException {
     if (!System.getProperty("os.arch", "").equals("amd64")) {
       throw new IOException("virtual machines need a node with an x86-64 processor");
@@ -86,10 +86,10 @@ final class Qemu {
         .orElseThrow(() -> new IOException("QEMU is missing: install the package qemu-system-x86"));
   }
 
-  /// What QEMU offers. Throws with the reason if it can't run machines.
+  /// Returns QEMU's capabilities. Throws with the reason if QEMU can't run VMs.
   ///
   /// @param wait whether to wait for an examination that is under way
-  /// @param emulation whether machines may run without KVM
+  /// @param emulation whether VMs may run without KVM
   VmSupport support(boolean wait, boolean emulation) throws IOException {
     var examination = examination();
     if (!wait && !examination.isDone()) {
@@ -179,9 +179,9 @@ final class Qemu {
     return result.exitCode() == FAST;
   }
 
-  private static List<String> bare(Path program, String accelerator, String machine) {
+  private static List<String> bare(Path program, String accelerator, String vm) {
     var command = new ArrayList<>(List.of(program.toString(), "-nodefaults", "-no-user-config"));
-    command.addAll(List.of("-display", "none", "-accel", accelerator, "-machine", machine));
+    command.addAll(List.of("-display", "none", "-accel", accelerator, "-machine", vm));
     return command;
   }
 

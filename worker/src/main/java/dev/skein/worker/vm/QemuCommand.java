@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/// The arguments of `jail.sh` and of QEMU for one machine. The same hardware and disks give the
+/// The arguments of `jail.sh` and of QEMU for one VM. The same hardware and disks give the
 /// same devices in the same order, which a migration needs. Pure.
 final class QemuCommand {
   /// The size of the emulator's cache of translated code, for which admission leaves room in a
@@ -31,7 +31,7 @@ final class QemuCommand {
   private int descriptors;
   private int attached;
 
-  /// The machine starts paused.
+  /// The VM starts paused.
   QemuCommand(String taskId, VmSpec hardware, Accelerator accelerator) {
     this.hardware = hardware;
     add("-name", taskId, "-nodefaults", "-no-user-config", "-S");
@@ -44,7 +44,7 @@ final class QemuCommand {
     }
     add("-machine", hardware.getMachineType() + ",dump-guest-core=off");
     add("-cpu", hardware.getCpuModel());
-    // One socket, because Windows limits their number.
+    // The VM has one socket, because Windows limits their number.
     add("-smp", "%1$d,sockets=1,cores=%1$d".formatted(hardware.getCpus()));
     // An emulated guest loses writes to its memory in a migration of more than two passes, unless
     // the size is no multiple of 256 KiB: QEMU 7.2's fast scan of dirty pages leaves the TLB stale.
@@ -220,7 +220,7 @@ final class QemuCommand {
     add("-incoming", "defer");
   }
 
-  /// What follows the directory and the uid in the arguments of `jail.sh`.
+  /// Returns the arguments of `jail.sh` that follow the directory and the uid.
   List<String> words(Path program) {
     return Stream.of(jail, List.of("--", program.toString()), qemu, hardware.getArgumentsList())
         .flatMap(List::stream)

@@ -57,7 +57,7 @@ public final class Qmp implements AutoCloseable {
     this.channel = channel;
   }
 
-  /// Returns when QEMU takes commands, which it does once it has built the machine.
+  /// Returns when QEMU takes commands, which it does once it has built the VM.
   public static Qmp connect(Path socket) throws IOException {
     var qmp = new Qmp(SocketChannel.open(UnixDomainSocketAddress.of(socket)));
     Thread.ofVirtual().name("qmp-read").start(qmp::read);
@@ -83,7 +83,7 @@ public final class Qmp implements AutoCloseable {
     calls.put(id, call);
     try {
       var request = GSON.toJson(Map.of("execute", command, "arguments", arguments, "id", id));
-      // On another thread, because an interrupt during a write would close the channel.
+      // Another thread writes, because an interrupt during a write would close the channel.
       writer.execute(() -> write(UTF_8.encode(request + "\n")));
       var answer = call.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
       if (answer.get("error") instanceof JsonObject error) {

@@ -74,7 +74,7 @@ public final class RunningVm {
   private volatile boolean closed;
   private volatile boolean diskFull;
 
-  /// Why the daemon has ended QEMU, or "".
+  /// The reason why the daemon has ended QEMU, or "".
   private volatile String verdict = "";
 
   RunningVm(
@@ -90,16 +90,16 @@ public final class RunningVm {
     status = VmStatus.parseFrom(Base64.getDecoder().decode(note.status()));
   }
 
-  /// Takes over a machine. One whose note is damaged is ended, and its exit says why.
+  /// Takes over a VM. A VM with a damaged state file is ended, and its exit says why.
   static RunningVm adopt(VmDirectory directory, RunningTask process, ProcessRuntime processes)
       throws IOException {
     try {
       return new RunningVm(directory, directory.read(), process, processes);
     } catch (IOException e) {
       var unknown = new VmDirectory.StateFile(0, "", List.of());
-      var machine = new RunningVm(directory, unknown, process, processes);
-      machine.quit("the machine can't be taken over: " + e.getMessage());
-      return machine;
+      var vm = new RunningVm(directory, unknown, process, processes);
+      vm.quit("the machine can't be taken over: " + e.getMessage());
+      return vm;
     }
   }
 
@@ -161,7 +161,7 @@ public final class RunningVm {
     return new RunningTask(spec(), process.pid(), process.startedAt(), exit.copy(), status);
   }
 
-  /// As [#view], for frequent callers, which must not complete the exit.
+  /// Returns the task like [#view], for frequent callers, which must not complete the exit.
   public RunningTask sharedView() {
     return process;
   }
@@ -190,7 +190,7 @@ public final class RunningVm {
     }
   }
 
-  /// Its commands and consoles. Throws [NoSuchFileException] if it does not run.
+  /// Returns the guest's commands and consoles. Throws [NoSuchFileException] if it has ended.
   GuestAccess guest(InstantSource clock) throws IOException {
     synchronized (connecting) {
       if (closed || !runs()) {
@@ -230,7 +230,7 @@ public final class RunningVm {
         .anyMatch(device -> device.get("frontend-open").getAsBoolean());
   }
 
-  /// Waits until QEMU has built the machine. Throws with QEMU's reason if it ends instead.
+  /// Waits until QEMU has built the VM. Throws with QEMU's reason if it ends instead.
   void awaitMonitor() throws IOException {
     for (var left = START_LIMIT.dividedBy(CONNECT_AGAIN); ; left--) {
       try {
@@ -265,7 +265,7 @@ public final class RunningVm {
     return !Files.notExists(directory.hold());
   }
 
-  /// Continues the guest; false if it is held.
+  /// Continues the guest. Returns false if the guest is held.
   public synchronized boolean resume() throws IOException {
     if (isHeld()) {
       return false;
@@ -279,7 +279,7 @@ public final class RunningVm {
     return qmp().execute("query-status").getAsJsonObject().get("status").getAsString();
   }
 
-  /// Looks after a guest that QEMU has paused, or that the last daemon did not get to start.
+  /// Handles a guest that QEMU has paused, or that the last daemon had not yet started.
   void attendLater() {
     Thread.ofVirtual().name("machine-state").start(this::attend);
   }

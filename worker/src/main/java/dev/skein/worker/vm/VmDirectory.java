@@ -12,8 +12,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 
-/// A machine's files beside those of its supervisor. Made first and removed last, so that a hold on
-/// an image or a volume without this directory belongs to no machine.
+/// A VM's files beside those of its supervisor. Made first and removed last, so that a hold on
+/// an image or a volume without this directory belongs to no VM.
 ///
 /// | path | holds |
 /// |---|---|
@@ -23,20 +23,20 @@ import java.util.Objects;
 /// | `layers/` | the disks' files that end with the task |
 /// | `hold` | exists while the guest must not be continued |
 /// | `frozen` | exists while the guest's file systems may be frozen |
-/// | `arriving` | exists until a machine that migrates to this node has become its task |
+/// | `arriving` | exists until a VM that migrates to this node has become its task |
 ///
 /// @param path the directory; its name is the task's id
 record VmDirectory(Path path) {
-  /// Shared by the machine's daemons. For each uid in use it has a link to that machine's `run/`,
-  /// which claims the uid and is short enough for a socket's address.
+  /// The host's daemons share this directory. For each uid in use it has a link to that VM's
+  /// `run/`, which claims the uid and is short enough for a socket's address.
   static final Path SHARED = Path.of("/run/skein-vm");
 
-  /// In the range that systemd leaves unused, above the subordinate ids of user namespaces.
+  /// The uids lie in the range that systemd leaves unused, above those of user namespaces.
   private static final int FIRST_UID = 1_900_000_000;
 
   private static final int UIDS = 100_000_000;
 
-  /// What the next daemon must know of a started machine.
+  /// The state of a started VM that the next daemon needs.
   ///
   /// @param status a [VmStatus] in Base64
   record StateFile(int uid, String status, List<VmDisk> disks) {}
@@ -75,11 +75,11 @@ record VmDirectory(Path path) {
     }
   }
 
-  /// Claims a uid that no other machine of the node has, and lets it make its sockets.
+  /// Claims a uid that no other VM of the node has, and lets it make its sockets.
   int claimUser() throws IOException {
     Files.createDirectories(SHARED);
     for (var uid = FIRST_UID + Math.floorMod(path.toString().hashCode(), UIDS); ; uid++) {
-      // First, so that the link is found after a crash.
+      // The uid is written first, so that the link is found after a crash.
       Files.writeString(path.resolve("uid"), Integer.toString(uid));
       try {
         Files.createSymbolicLink(sockets(uid), run());
@@ -112,7 +112,7 @@ record VmDirectory(Path path) {
         .fromJson(new String(CheckedFile.read(path.resolve("machine")), UTF_8), StateFile.class);
   }
 
-  /// Removes what only a running machine needs.
+  /// Removes the files that only a running VM needs.
   void retire() throws IOException {
     FileTree.delete(layers());
     Files.deleteIfExists(hold());

@@ -1,6 +1,6 @@
 package dev.skein.worker.vm;
 
-/// A disk of a machine, as the guest sees it.
+/// A disk of a VM, as the guest sees it.
 ///
 /// @param node the name of its top node in QEMU, which is the same on every node of the cluster
 /// @param volume the volume that has its file, or "" if the file ends with the task

@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 
 /// Tells from QEMU's exit and its standard error what has ended a guest. That needs no event, so it
-/// also works for a machine that ended while no daemon ran.
+/// also works for a VM that ended while no daemon ran.
 final class VmExit {
   private static final int TAIL_BYTES = 1024;
 

@@ -10,10 +10,10 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Completes a machine's hardware, and checks it against the node. Pure.
+/// Completes a VM's hardware, and checks it against the node. Pure.
 final class VmHardware {
   /// The models that a node prefers. Westmere is x86-64-v2 with AES, which servers have had since
-  /// 2011, so that a machine can migrate to almost any node.
+  /// 2011, so that a VM can migrate to almost any node.
   private static final List<String> CPU_MODELS = List.of("Westmere-v1", "Nehalem-v1", "qemu64-v1");
 
   static final String Q35 = "pc-q35-";

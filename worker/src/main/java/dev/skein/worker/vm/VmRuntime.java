@@ -47,7 +47,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Runs tasks as virtual machines. Each is a QEMU that a process runtime of its own supervises, so
-/// it outlives the daemon like any process. That runtime is opened with the first machine.
+/// it outlives the daemon like any process. That runtime is opened with the first VM.
 public final class VmRuntime implements TaskRuntime {
   private static final Logger LOG = LoggerFactory.getLogger(VmRuntime.class);
 
@@ -58,12 +58,12 @@ public final class VmRuntime implements TaskRuntime {
   private final DiskVolumes volumes;
   private final InstantSource clock;
   private final Qemu qemu = new Qemu(VmDirectory.SHARED);
-  private final Map<String, RunningVm> machines = new ConcurrentHashMap<>();
+  private final Map<String, RunningVm> vms = new ConcurrentHashMap<>();
   private final KeyedLock cleaning = new KeyedLock();
   private volatile @Nullable ProcessRuntime supervisor;
   private volatile boolean emulation;
 
-  /// A machine that migrates to this node.
+  /// A VM that migrates to this node.
   ///
   /// @param volumes has `NAME/_data` for each of its volumes, in which missing disks are made
   /// @param bytes the sizes of the disks, by [VmDisk#node]
@@ -73,7 +73,7 @@ public final class VmRuntime implements TaskRuntime {
 
   /// Starts nothing; call [#adopt] next.
   ///
-  /// @param directory the runtime's own, absolute; made with the first machine
+  /// @param directory the runtime's own, absolute; made with the first VM
   /// @param containers has the node's images and volumes
   public VmRuntime(
       Path directory, String daemonId, ContainerRuntime containers, InstantSource clock) {
@@ -85,12 +85,12 @@ public final class VmRuntime implements TaskRuntime {
     images = new VmImages(containers, id -> !Files.notExists(directory(id).path()));
   }
 
-  /// Sets whether machines may run without KVM.
+  /// Sets whether VMs may run without KVM.
   public void allowEmulation(boolean allowed) {
     emulation = allowed;
   }
 
-  /// Sets who is told when [#describe] has changed, on any thread.
+  /// Sets the listener that runs, on any thread, when [#describe] has changed.
   public void onChange(Runnable listener) {
     qemu.onChange(listener);
   }
@@ -115,9 +115,9 @@ public final class VmRuntime implements TaskRuntime {
     return RuntimeKind.VM;
   }
 
-  /// What this node offers. Throws with the reason if it can't run machines.
+  /// Returns this node's support for VMs. Throws with the reason if it can't run VMs.
   private VmSupport support(boolean wait) throws IOException {
-    // First, so that nothing else is asked on a node without QEMU.
+    // This check is first, so that a node without QEMU does nothing else.
     Qemu.program();
     images.requireStore();
     return qemu.support(wait, emulation);
@@ -144,7 +144,7 @@ public final class VmRuntime implements TaskRuntime {
     return new FetchedVm(images.fetch(taskId, names.getFirst(), progress), node);
   }
 
-  /// A machine whose image is here.
+  /// A VM whose image is here.
   public final class FetchedVm implements Fetched {
     private final VmImages.Image image;
     private final VmSupport node;
@@ -165,16 +165,16 @@ public final class VmRuntime implements TaskRuntime {
             store.disks().adopt(spec.metadata(), root.volume(), image.snapshot());
           }
           var seed = CloudInitDisk.of(spec, given).image(EphemeralDisks.instance(root.directory()));
-          var machine = launch(spec.id(), prepared, given, Map.of(), seed);
+          var vm = launch(spec.id(), prepared, given, Map.of(), seed);
           store.disksChanged();
-          return machine.view();
+          return vm.view();
         }
       };
     }
 
     /// Starts a QEMU that waits for a migration, and is held. It is no task until [#admit].
     ///
-    /// @param spec with the hardware that the machine has
+    /// @param spec with the hardware that the VM has
     public RunningVm receive(TaskSpec spec, StartResources given, IncomingVm arrival)
         throws RuntimeRejection, IOException {
       var id = spec.id();
@@ -192,11 +192,11 @@ public final class VmRuntime implements TaskRuntime {
     private PreparedVm prepare(TaskSpec spec, PreparedVm.Volumes places)
         throws RuntimeRejection, IOException {
       var id = spec.id();
-      if (machines.containsKey(id)) {
+      if (vms.containsKey(id)) {
         throw new RuntimeRejection("task " + id + " exists on this node already");
       }
       processes();
-      // An earlier daemon may have prepared it.
+      // An earlier daemon may have prepared the task.
       remove(id);
       try {
         directory(id).create();
@@ -214,12 +214,12 @@ public final class VmRuntime implements TaskRuntime {
     var files = new DiskFiles(sizes);
     try {
       volumes.open(id, prepared.volumes());
-      var machine = prepared.launch(processes(), given, files, seed);
-      machines.put(id, machine);
-      watch(machine);
-      machine.awaitMonitor();
-      machine.begin();
-      return machine;
+      var vm = prepared.launch(processes(), given, files, seed);
+      vms.put(id, vm);
+      watch(vm);
+      vm.awaitMonitor();
+      vm.begin();
+      return vm;
     } catch (IOException | RuntimeException | RuntimeRejection e) {
       // The log stays, with QEMU's reason.
       if (processes().has(id)) {
@@ -228,46 +228,45 @@ public final class VmRuntime implements TaskRuntime {
       retire(id);
       throw e;
     } finally {
-      // Last, because the script opens the files by the numbers of their descriptors.
+      // The files close last, because the script opens them by the numbers of their descriptors.
       files.close();
     }
   }
 
-  /// A machine that has ended on a full disk still has its layers.
+  /// A VM that has ended on a full disk still has its layers.
   private void retirePredecessors(TaskSpec spec) throws IOException, RuntimeRejection {
-    for (var machine : machines.values()) {
-      if (DiscardedDisks.isSameReplica(spec.metadata(), machine.spec().metadata())) {
-        if (machine.runs()) {
+    for (var vm : vms.values()) {
+      if (DiscardedDisks.isSameReplica(spec.metadata(), vm.spec().metadata())) {
+        if (vm.runs()) {
           throw new RuntimeRejection(
-              "task %s still runs on the disk that is to be kept".formatted(machine.id()));
+              "task %s still runs on the disk that is to be kept".formatted(vm.id()));
         }
-        retire(machine.id());
+        retire(vm.id());
       }
     }
   }
 
-  private void watch(RunningVm machine) {
-    machine.onEnd(
+  private void watch(RunningVm vm) {
+    vm.onEnd(
         () -> {
           try {
-            retire(machine.id());
+            retire(vm.id());
           } catch (IOException e) {
-            LOG.warn(
-                "machine {} is cleaned up when it is removed: {}", machine.id(), e.getMessage());
+            LOG.warn("machine {} is cleaned up when it is removed: {}", vm.id(), e.getMessage());
           }
         });
   }
 
-  /// Gives up what only a running machine needs. Its volumes stay held until it is removed.
+  /// Frees the resources of a running VM. Its volumes stay held until the VM is removed.
   private void retire(String id) throws IOException {
     volumes.close(id);
     cleaning.exclusively(
         id,
         () -> {
           if (Files.exists(directory(id).path())) {
-            var machine = machines.get(id);
-            if (machine != null) {
-              new EphemeralDisks(store.disks(), images).setAside(machine, directory(id));
+            var vm = vms.get(id);
+            if (vm != null) {
+              new EphemeralDisks(store.disks(), images).setAside(vm, directory(id));
             }
             directory(id).retire();
             images.release(id);
@@ -276,36 +275,36 @@ public final class VmRuntime implements TaskRuntime {
         });
   }
 
-  /// A started machine, which may be arriving. Throws [NoSuchFileException] for an unknown task.
-  public RunningVm machine(String taskId) throws NoSuchFileException {
-    var machine = machines.get(taskId);
-    if (machine == null) {
+  /// A started VM, which may be arriving. Throws [NoSuchFileException] for an unknown task.
+  public RunningVm vm(String taskId) throws NoSuchFileException {
+    var vm = vms.get(taskId);
+    if (vm == null) {
       throw new NoSuchFileException("task " + taskId + " is not on this node");
     }
-    return machine;
+    return vm;
   }
 
   /// Whether the task's QEMU runs.
   public boolean runs(String taskId) {
-    var machine = machines.get(taskId);
-    return machine != null && machine.runs();
+    var vm = vms.get(taskId);
+    return vm != null && vm.runs();
   }
 
-  /// The machines that were received, and neither admitted nor removed.
+  /// The VMs that were received, and neither admitted nor removed.
   public List<RunningVm> arriving() {
-    return machines.values().stream().filter(machine -> !has(machine.id())).toList();
+    return vms.values().stream().filter(vm -> !has(vm.id())).toList();
   }
 
-  /// Makes a task of a received machine, whose volumes are in their places now. It stays held.
+  /// Makes a task of a received VM, whose volumes are in their places now. It stays held.
   /// Can be repeated.
   public RunningTask admit(String taskId) throws IOException, RuntimeRejection {
-    var machine = machine(taskId);
-    var options = machine.spec().container();
+    var vm = vm(taskId);
+    var options = vm.spec().container();
     for (var mount : options == null ? List.<MountSpec>of() : options.spec().getMountsList()) {
       volumes.acquire(taskId, mount);
     }
     Files.deleteIfExists(directory(taskId).arriving());
-    return machine.view();
+    return vm.view();
   }
 
   @Override
@@ -316,21 +315,21 @@ public final class VmRuntime implements TaskRuntime {
     }
     for (var process : processes().adopt().values()) {
       var id = process.id();
-      var machine = RunningVm.adopt(directory(id), process, processes());
-      machines.put(id, machine);
-      if (machine.runs()) {
-        volumes.adopt(machine);
-        machine.attendLater();
-        machine.fileSystems(clock).thawLater();
+      var vm = RunningVm.adopt(directory(id), process, processes());
+      vms.put(id, vm);
+      if (vm.runs()) {
+        volumes.adopt(vm);
+        vm.attendLater();
+        vm.fileSystems(clock).thawLater();
       }
-      watch(machine);
+      watch(vm);
       if (has(id)) {
-        found.put(id, machine.view());
+        found.put(id, vm.view());
       }
     }
     for (var id : directories()) {
       try {
-        if (!machines.containsKey(id)) {
+        if (!vms.containsKey(id)) {
           remove(id);
         }
       } catch (IOException e) {
@@ -348,15 +347,15 @@ public final class VmRuntime implements TaskRuntime {
 
   @Override
   public boolean has(String taskId) {
-    return machines.containsKey(taskId) && !Files.exists(directory(taskId).arriving());
+    return vms.containsKey(taskId) && !Files.exists(directory(taskId).arriving());
   }
 
-  /// [Signal#KILL] pulls the plug. Anything else is the power button.
+  /// Stops a VM. [Signal#KILL] cuts its power, and any other signal presses its power button.
   @Override
   public CompletableFuture<ExitStatus> stop(
       String taskId, @Nullable Signal signal, Duration grace) {
     try {
-      return machine(taskId).stop(Signal.KILL.equals(signal) ? Duration.ZERO : grace);
+      return vm(taskId).stop(Signal.KILL.equals(signal) ? Duration.ZERO : grace);
     } catch (NoSuchFileException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -365,39 +364,39 @@ public final class VmRuntime implements TaskRuntime {
   /// See [ProcessRuntime#freeze]. The guest's agent first freezes its file systems, if it can.
   public Freezer.Freeze freeze(String taskId, Duration limit) throws IOException {
     var processes = supervisorOf(taskId);
-    return machine(taskId).fileSystems(clock).around(() -> processes.freeze(taskId, limit));
+    return vm(taskId).fileSystems(clock).around(() -> processes.freeze(taskId, limit));
   }
 
-  /// Why the disks of a machine were as after a power failure during its last freeze, or "".
+  /// Returns why the guest did not flush its disks during its last freeze, or "".
   public String unflushed(String taskId) throws IOException {
-    return machine(taskId).fileSystems(clock).problem();
+    return vm(taskId).fileSystems(clock).problem();
   }
 
   @Override
   public CommandResult exec(String taskId, List<String> command, Duration timeout)
       throws RuntimeRejection, IOException, InterruptedException {
-    return machine(taskId).guest(clock).exec(command, timeout);
+    return vm(taskId).guest(clock).exec(command, timeout);
   }
 
   @Override
   public UserCommand exec(ExecRun run) throws RuntimeRejection, IOException {
-    return machine(run.getTarget()).guest(clock).exec(run.getConfig());
+    return vm(run.getTarget()).guest(clock).exec(run.getConfig());
   }
 
   @Override
   public UserCommand console(String taskId, Console console) throws RuntimeRejection, IOException {
-    return machine(taskId).guest(clock).console(console);
+    return vm(taskId).guest(clock).console(console);
   }
 
   @Override
   public @Nullable Object awaitThaw(String taskId) throws InterruptedException {
     var present = supervisor;
-    var machine = machines.get(taskId);
-    if (present == null || machine == null) {
+    var vm = vms.get(taskId);
+    if (present == null || vm == null) {
       return null;
     }
     var _ = present.awaitThaw(taskId);
-    return machine.fileSystems(clock).awaitThaw();
+    return vm.fileSystems(clock).awaitThaw();
   }
 
   @Override
@@ -407,15 +406,15 @@ public final class VmRuntime implements TaskRuntime {
       return;
     }
     present.remove(taskId);
-    var machine = machines.get(taskId);
-    if (machine != null) {
-      // Its clean-up must not hit a machine of the same id that migrates back.
-      machine.view().exit().join();
+    var vm = vms.get(taskId);
+    if (vm != null) {
+      // Its clean-up must not hit a VM of the same id that migrates back.
+      vm.view().exit().join();
     }
     retire(taskId);
     store.release(taskId::equals);
     FileTree.delete(directory(taskId).path());
-    machines.remove(taskId);
+    vms.remove(taskId);
   }
 
   @Override
@@ -424,7 +423,7 @@ public final class VmRuntime implements TaskRuntime {
   }
 
   private ProcessRuntime supervisorOf(String taskId) throws IOException {
-    machine(taskId);
+    vm(taskId);
     return processes();
   }
 
@@ -437,11 +436,11 @@ public final class VmRuntime implements TaskRuntime {
   public Map<String, List<String>> warnings() throws IOException {
     var present = supervisor;
     var warnings = new HashMap<>(present == null ? Map.of() : present.warnings());
-    for (var machine : machines.values()) {
-      if (machine.waitsForDiskSpace()) {
-        var all = new ArrayList<>(warnings.getOrDefault(machine.id(), List.of()));
+    for (var vm : vms.values()) {
+      if (vm.waitsForDiskSpace()) {
+        var all = new ArrayList<>(warnings.getOrDefault(vm.id(), List.of()));
         all.add("the guest is paused because the node's disk is full. Free space, and it goes on.");
-        warnings.put(machine.id(), all);
+        warnings.put(vm.id(), all);
       }
     }
     return warnings;
@@ -450,7 +449,7 @@ public final class VmRuntime implements TaskRuntime {
   @Override
   public void purge() throws IOException {
     adopt();
-    for (var id : List.copyOf(machines.keySet())) {
+    for (var id : List.copyOf(vms.keySet())) {
       remove(id);
     }
   }
@@ -458,7 +457,7 @@ public final class VmRuntime implements TaskRuntime {
   @Override
   public void close() {
     qemu.onChange(() -> {});
-    machines.values().forEach(RunningVm::close);
+    vms.values().forEach(RunningVm::close);
     var present = supervisor;
     if (present != null) {
       present.close();

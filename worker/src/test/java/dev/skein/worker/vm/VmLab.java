@@ -136,7 +136,7 @@ public final class VmLab {
   }
 
   public void awaitLine(String id, String line) throws Exception {
-    ContainerLab.await(() -> lines(id).contains(line) || !runtime.machine(id).runs());
+    ContainerLab.await(() -> lines(id).contains(line) || !runtime.vm(id).runs());
     assertThat(lines(id)).contains(line);
   }
 

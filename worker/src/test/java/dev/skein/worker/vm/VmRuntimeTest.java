@@ -228,7 +228,7 @@ class VmRuntimeTest {
     var first = lab.run(task("stays", stays, "", disk).withEnv(Map.of("BASH_ENV", "guest's")));
     lab.awaitLine("stays", "1");
     var process = Path.of("/proc/" + first.pid());
-    var uid = lab.runtime().machine("stays").uid();
+    var uid = lab.runtime().vm("stays").uid();
     assertThat(Files.readString(process.resolve("status")))
         .contains("Uid:\t%1$d\t%1$d\t%1$d".formatted(uid), "Seccomp:\t2", "NoNewPrivs:\t1")
         .contains("CapPrm:\t0000000000000000", "CapBnd:\t0000000000000000");
@@ -244,7 +244,7 @@ class VmRuntimeTest {
     assertThat(lab.containers.containers()).contains("stays");
     assertThat(lab.containers.runtime().volumes().removeUnlessUsed("own")).contains("stays");
 
-    var sockets = lab.runtime().machine("stays").exchange().getParent();
+    var sockets = lab.runtime().vm("stays").exchange().getParent();
     lab.runtime().freeze("stays", Duration.ofHours(1));
     var exit = lab.runtime().stop("stays", null, Duration.ofMillis(100)).get();
     assertThat(exit.code()).isEqualTo(137);
@@ -265,10 +265,10 @@ class VmRuntimeTest {
         .isEqualTo(4 * MIB);
 
     assertThat(lab.restart()).doesNotContainKey("arrives");
-    var machine = lab.runtime().arriving().getFirst();
-    assertThat(machine.seed()).isEqualTo(seed);
-    assertThat(machine.resume()).isFalse();
-    assertThat(machine.state()).isEqualTo("inmigrate");
+    var vm = lab.runtime().arriving().getFirst();
+    assertThat(vm.seed()).isEqualTo(seed);
+    assertThat(vm.resume()).isFalse();
+    assertThat(vm.state()).isEqualTo("inmigrate");
     lab.runtime().admit("arrives");
     assertThat(lab.runtime().has("arrives")).isTrue();
     assertThat(lab.runtime().stop("arrives", null, Duration.ofHours(1)).get().message())

@@ -21,7 +21,7 @@ final class CapacityCells {
 
   private CapacityCells() {}
 
-  /// With three digits, and at most three decimals.
+  /// Formats a number with three digits, and at most three decimals.
   static String number(double value) {
     return Csv.plain(
         BigDecimal.valueOf(Math.rint(value * 1000) / 1000).round(DIGITS).doubleValue());
@@ -48,7 +48,7 @@ final class CapacityCells {
     return (double) resources.getNanoCpus() / 1e9;
   }
 
-  /// As `0.5 CPU, 1GiB`.
+  /// Formats resources, such as `0.5 CPU, 1GiB`.
   static String resources(Resources resources) {
     return resources.getNanoCpus() == 0 && resources.getMemoryBytes() == 0
         ? NONE

@@ -40,7 +40,7 @@ final class ConsolidationProgress {
   private final Consolidation plan;
   private final PrintStream out;
 
-  /// What each node has left, in words, by its id. It is "" for an empty node.
+  /// The work that remains on each node in words, by the node's id; "" for an empty node.
   private final Map<String, String> left = new HashMap<>();
 
   /// The ids of the nodes that run tasks of global services.

@@ -68,7 +68,7 @@ public final class DashboardCommand {
     var isLoopback = link.getScheme().equals("http");
     var login = context.environment().getOrDefault("SSH_CONNECTION", "").split(" ", -1);
     var tunnel = isLoopback && client.endpoint() instanceof Endpoint.Ssh ssh ? ssh : null;
-    // Somebody else's link would be used up here.
+    // Opening another user's link here would use the link up.
     var opens = !arguments.is("no-open") && user == null;
     if (tunnel != null) {
       var port = SshChannel.forward(tunnel, link.getHost(), link.getPort());

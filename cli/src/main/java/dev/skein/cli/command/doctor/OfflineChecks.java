@@ -15,18 +15,18 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What the client can find out alone about a daemon that does not answer.
+/// The checks that the client can run alone when a daemon does not answer.
 final class OfflineChecks {
   private static final String NODE = "(this node)";
   private static final int ANSWER_SECONDS = 10;
 
-  /// Enough for the advice that a daemon with damaged files prints as it ends.
+  /// These lines suffice for the advice that a daemon with damaged files prints as it ends.
   private static final int LOG_LINES = 20;
 
   private static final long FREE_BYTES_MIN = 64 << 20;
   private static final Path SERVICE_SOCKET = Path.of("/run/skein/skein.sock");
 
-  /// Null for a daemon that is reached over TCP.
+  /// The daemon's socket; null for a daemon that is reached over TCP.
   private final @Nullable Path socket;
 
   OfflineChecks(CommandContext context) {

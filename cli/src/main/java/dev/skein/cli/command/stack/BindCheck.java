@@ -67,8 +67,8 @@ final class BindCheck {
   }
 
   /// Finds out what these shipments would change.
-  void preview(List<BindImage> shipments) throws IOException {
-    for (var bind : shipments) {
+  void preview(List<BindImage> binds) throws IOException {
+    for (var bind : binds) {
       var seeding = bind.seeding();
       if (seeding == null) {
         continue;

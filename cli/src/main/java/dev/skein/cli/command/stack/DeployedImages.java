@@ -71,7 +71,7 @@ final class DeployedImages {
   private final DeployStackRequest request;
   private final ImagePublisher publisher;
   private final List<BuildSpec> builds;
-  private final List<BindImage> shipments;
+  private final List<BindImage> binds;
 
   /// By the names that the file gives the images.
   private final Map<String, StoredImage> pins = new HashMap<>();
@@ -105,8 +105,7 @@ final class DeployedImages {
         conversion.builds().stream()
             .filter(build -> request.getOnlyCount() == 0 || used.contains(build.tags().getFirst()))
             .toList();
-    this.shipments =
-        conversion.shipments().stream().filter(each -> used.contains(each.tag())).toList();
+    this.binds = conversion.binds().stream().filter(each -> used.contains(each.tag())).toList();
   }
 
   private List<ServiceSpec> deployed() {
@@ -237,19 +236,19 @@ final class DeployedImages {
   }
 
   /// The shipments of the services that are deployed.
-  List<BindImage> shipments() {
-    return shipments;
+  List<BindImage> binds() {
+    return binds;
   }
 
   /// Whether [#published] may change the cluster's images.
   boolean needPublishing() {
-    return !builds.isEmpty() || !shipments.isEmpty();
+    return !builds.isEmpty() || !binds.isEmpty();
   }
 
   /// The request with [#UNKNOWN] for all images that the project makes.
   DeployStackRequest.Builder unpublished() {
     builds.forEach(build -> pins.put(build.tags().getFirst(), digest(UNKNOWN)));
-    shipments.forEach(bind -> pins.put(bind.tag(), digest(UNKNOWN)));
+    binds.forEach(bind -> pins.put(bind.tag(), digest(UNKNOWN)));
     return pinned();
   }
 
@@ -259,7 +258,7 @@ final class DeployedImages {
       var current = isForced() ? null : publisher.current(build);
       pins.put(build.tags().getFirst(), current == null ? unbuilt(build) : current);
     }
-    for (var bind : shipments) {
+    for (var bind : binds) {
       pins.put(bind.tag(), digest(publisher.digest(bind)));
     }
     return pinned();
@@ -284,7 +283,7 @@ final class DeployedImages {
   /// Builds and pushes what the cluster lacks, and returns the request.
   DeployStackRequest.Builder published() throws IOException {
     // First, because a shipment that is too large is refused quickly.
-    for (var bind : shipments) {
+    for (var bind : binds) {
       pins.put(bind.tag(), publisher.ship(bind));
     }
     var built = publisher.buildAll(builds, isForced());

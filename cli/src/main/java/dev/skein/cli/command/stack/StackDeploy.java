@@ -107,7 +107,7 @@ final class StackDeploy {
 
     adviseOnLocalCluster(context, client, request);
     var images = new DeployedImages(context, arguments, client, conversion, request);
-    binds.preview(images.shipments());
+    binds.preview(images.binds());
     binds.judge(dryRun);
     images.resolve();
     if (dryRun) {

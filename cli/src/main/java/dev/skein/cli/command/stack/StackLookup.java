@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// What the commands for stacks share: a stack's name, its path in the API, and its services.
+/// Finds a stack's name, its path in the API, and its services, for all commands for stacks.
 final class StackLookup {
   static final String PATH = "/skein/v1/stacks";
 

@@ -165,7 +165,7 @@ final class StackRun {
       service.clearDependsOn().addAllDependsOn(others);
     }
     var images = new DeployedImages(context, arguments, client, conversion, request.build());
-    binds.preview(images.shipments());
+    binds.preview(images.binds());
     binds.judge(false);
     images.resolve();
     var published = images.published();

@@ -22,7 +22,7 @@ import dev.skein.proto.v1.TaskReplacement;
 import dev.skein.proto.v1.TaskState;
 import java.io.IOException;
 
-/// `skein task migrate`, whose job is one of those on volumes.
+/// `skein task migrate`, which begins a volume job of the type migration.
 public final class MigrateCommand {
   private static final long WAIT_NANOS = 200_000_000;
 

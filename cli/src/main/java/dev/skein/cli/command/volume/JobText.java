@@ -17,7 +17,7 @@ import java.util.Locale;
 
 /// Words for jobs on volumes.
 public final class JobText {
-  /// As restic shows the ids of snapshots.
+  /// The length of a snapshot's id as restic shows it.
   private static final int SNAPSHOT_CHARS = 8;
 
   private JobText() {}
@@ -26,7 +26,7 @@ public final class JobText {
     return status.getJob().getPhaseValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_DONE_VALUE;
   }
 
-  /// The volumes, or the machine of a migration.
+  /// Names the job's volumes, or the VM of a migration.
   static String volumes(VolumeJobStatus status) {
     return migrates(status)
         ? status.getTask()
@@ -37,12 +37,12 @@ public final class JobText {
     return status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_MIGRATION;
   }
 
-  /// As `move of data`.
+  /// Returns a job's title, such as `move of data`.
   static String title(VolumeJobStatus status) {
     return HumanUnits.word(status.getJob().getType()) + " of " + volumes(status);
   }
 
-  /// What the job does or waits for.
+  /// Describes the job's present work or wait.
   static String activity(VolumeJobStatus status) {
     var told = status.getProgress().getActivity();
     told = told.isEmpty() ? status.getJob().getMessage() : told;
@@ -58,7 +58,7 @@ public final class JobText {
     return told.isEmpty() ? phase : phase + ": " + told;
   }
 
-  /// As `, 1GiB of 2GiB (50%)`; empty if there are none.
+  /// Returns the job's figures, such as `, 1GiB of 2GiB (50%)`, or "" if there are none.
   static String figures(VolumeJobStatus status) {
     var done = status.getProgress().getBytesDone();
     var total = status.getProgress().getBytesTotal();
@@ -69,7 +69,7 @@ public final class JobText {
         .formatted(HumanUnits.bytes(done), HumanUnits.bytes(total), done * 100 / total);
   }
 
-  /// As `data (2GiB) from w1 to w2`.
+  /// Describes a move, such as `data (2GiB) from w1 to w2`.
   public static String move(VolumeJobStatus status) {
     var size =
         migrates(status) ? "" : " (%s)".formatted(HumanUnits.bytes(status.getJob().getBytes()));
@@ -108,14 +108,14 @@ public final class JobText {
                 HumanUnits.words(Times.instant(snapshot.getTime()), now));
   }
 
-  /// What a restore makes of a snapshot, as `data` or `a/b.jpg in data`.
+  /// Names the result of a restore, such as `data` or `a/b.jpg in data`.
   static String restored(VolumeJob job, VolumeSnapshot snapshot) {
     var volume = job.getVolumesCount() == 1 ? job.getVolumes(0) : snapshot.getVolume();
     var paths = UserText.oneLine(String.join(", ", job.getPathsList()));
     return paths.isEmpty() ? volume : paths + " in " + volume;
   }
 
-  /// As `until 2026-05-01 12:00 UTC`.
+  /// Returns an old copy's expiry, such as `until 2026-05-01 12:00 UTC`.
   static String until(RetiredVolume copy, ZoneId zone) {
     return copy.hasExpiresAt()
         ? "until "

@@ -28,7 +28,7 @@ public final class LostVolumeRestore {
         .filter(status -> status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE)
         .filter(status -> !JobText.hasEnded(status))
         .forEach(earlier::addJobs);
-    // These are of a command that was interrupted. One that fails is begun anew below.
+    // An interrupted command began these jobs. A job that fails is begun anew below.
     if (JobProgress.follow(context, arguments, earlier.build()) == ExitCode.UNKNOWN) {
       return ExitCode.UNKNOWN;
     }

@@ -21,7 +21,7 @@ import java.util.regex.Pattern;
 public record ConvertedStack(
     StackContent content,
     List<BuildSpec> builds,
-    List<BindImage> shipments,
+    List<BindImage> binds,
     Map<String, Duration> pullPeriods) {
   /// The label by which both clients find the objects of a stack.
   public static final String STACK_LABEL = "com.docker.stack.namespace";
@@ -41,7 +41,7 @@ public record ConvertedStack(
   /// The same for a cluster that may have volumes of the project's relative binds.
   public static ConvertedStack of(Project project, Diagnostics problems, BindReport cluster) {
     var root = Setting.root(project, problems);
-    // Checked first, because some rules compare each service with all others.
+    // The number of services is checked first, because some rules compare all pairs of services.
     var services = root.get("services");
     if (services.entries().size() > OfflineSpecCheck.STACK_SERVICES) {
       services.error(
@@ -57,7 +57,7 @@ public record ConvertedStack(
     return !RelativeBinds.of(Setting.root(project, new Diagnostics())).isEmpty();
   }
 
-  /// How the name of the image or volume for a path of the project ends.
+  /// Returns the suffix of the image's or volume's name for a path of the project.
   public static String shippedName(String relative) {
     return RelativeBinds.name(relative);
   }

@@ -82,7 +82,7 @@ final class ProjectConverter {
         .addAllNetworks(networks.specs())
         .addAllSecrets(secrets.specs())
         .addAllConfigs(configs.specs());
-    return new ConvertedStack(content.build(), images.builds(), binds.shipments(), periods);
+    return new ConvertedStack(content.build(), images.builds(), binds.binds(), periods);
   }
 
   private ServiceSpec.Builder spec(Setting service) {
@@ -130,7 +130,7 @@ final class ProjectConverter {
     return own.isEmpty() ? spec : spec.putLabels(ComposeOnlyFields.LABEL, String.join(":", own));
   }
 
-  /// What Docker's client would drop from the service, and the managers can't know to keep.
+  /// Lists the keys that Docker's client would drop, and that the managers can't know to keep.
   private static List<String> composeOnly(Setting service) {
     var parts = new ArrayList<String>();
     for (var key : List.of(ComposeOnlyFields.SECURITY, ComposeOnlyFields.NETWORK)) {

@@ -45,7 +45,7 @@ final class RelativeBinds {
   private final String outdated;
   private final @Nullable BindLayout layout;
   private final Set<Path> written = new HashSet<>();
-  private final Map<Path, BindImage> shipments = new LinkedHashMap<>();
+  private final Map<Path, BindImage> binds = new LinkedHashMap<>();
   private final Set<String> mounted = new TreeSet<>();
   private final Set<String> kept = new TreeSet<>();
 
@@ -72,8 +72,8 @@ final class RelativeBinds {
         .toList();
   }
 
-  List<BindImage> shipments() {
-    return List.copyOf(shipments.values());
+  List<BindImage> binds() {
+    return List.copyOf(binds.values());
   }
 
   /// @param mount has the bind's source and target
@@ -150,8 +150,7 @@ final class RelativeBinds {
 
   private BindImage ship(Path source, BindImage.@Nullable Seeding seeding) {
     var tag = StackNamespace.slug(namespace.stack(), "stack") + "-files:" + name(relative(source));
-    return shipments.computeIfAbsent(
-        source, _ -> new BindImage(tag, source, layout != null, seeding));
+    return binds.computeIfAbsent(source, _ -> new BindImage(tag, source, layout != null, seeding));
   }
 
   private static boolean hasPrivateFiles(Setting bind, BindImage shipment) {

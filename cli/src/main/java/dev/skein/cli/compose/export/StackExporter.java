@@ -70,7 +70,7 @@ public final class StackExporter {
     }
   }
 
-  /// What the file does not say, once it is written.
+  /// Returns the settings that the written file lacks.
   public List<String> warnings() {
     return warnings.stream().distinct().toList();
   }
@@ -232,7 +232,7 @@ public final class StackExporter {
     return sorted;
   }
 
-  /// Those that no label makes.
+  /// Returns the routes that no label makes.
   private List<String> routes(UnreadFields spec) {
     var texts = new ArrayList<String>();
     for (var each : spec.each("Routes")) {

@@ -248,7 +248,7 @@ final class TopLevelResources {
         .put("mode", file.has("Mode") ? "0" + Long.toOctalString(file.number("Mode")) : "");
   }
 
-  /// Adds the sections, and warns of what the stack has beside them.
+  /// Adds the sections, and warns of the stack's objects that they don't cover.
   void addTo(YamlMapping file) throws IOException {
     for (var section : List.of(networks, volumes, secrets, configs)) {
       section.addTo(file);

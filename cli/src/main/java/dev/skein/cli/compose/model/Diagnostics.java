@@ -5,7 +5,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 
-/// Collects what is wrong with a project, so that the user sees all of it at once.
+/// Collects a project's errors and warnings, so that the user sees all of them at once.
 public final class Diagnostics {
   private final Set<String> errors = new LinkedHashSet<>();
   private final Set<String> warnings = new LinkedHashSet<>();
@@ -19,12 +19,12 @@ public final class Diagnostics {
     errors.add(line(place, key, message));
   }
 
-  /// As [#error], for something that does not stop a deployment.
+  /// Records a warning, which unlike an [#error] does not stop a deployment.
   public void warn(SourceLocation place, String key, String message) {
     warnings.add(line(place, key, message));
   }
 
-  /// Records what was made of the project, where the user may expect something else.
+  /// Records how the project was interpreted, where the user may expect something else.
   public void note(String message) {
     notes.add(message);
   }

@@ -1,6 +1,6 @@
 package dev.skein.cli.compose.model;
 
-/// Where a value was written.
+/// The file and the line in which a value was written.
 ///
 /// @param file as the user would name it
 /// @param line from 1; 0 for the file as a whole

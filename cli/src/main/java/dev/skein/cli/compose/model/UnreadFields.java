@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// An object of Docker's API whose fields vanish as they are read, so that what a file does not
-/// say is left over. It is JSON because a Swarm has fields that our messages lack.
+/// An object of Docker's API whose fields vanish as they are read, so that the fields which the
+/// file lacks are left over. It is JSON because a Swarm has fields that our messages lack.
 public record UnreadFields(JsonObject json) {
 
   /// Whether the field is there and not null.
@@ -20,7 +20,7 @@ public record UnreadFields(JsonObject json) {
     return json.has(name) && !json.get(name).isJsonNull();
   }
 
-  /// For reading fields that others will read too.
+  /// Returns a copy, for reading fields that others will read too.
   public UnreadFields copy() {
     return new UnreadFields(json.deepCopy());
   }
@@ -35,7 +35,7 @@ public record UnreadFields(JsonObject json) {
         : List.of();
   }
 
-  /// JSON's null if it is absent.
+  /// Removes and returns a field, or JSON's null if the field is absent.
   public JsonElement take(String name) {
     var value = json.remove(name);
     return value == null ? JsonNull.INSTANCE : value;
@@ -66,7 +66,7 @@ public record UnreadFields(JsonObject json) {
     return take(name) instanceof JsonPrimitive value ? value.getAsLong() : 0;
   }
 
-  /// "" if it is absent.
+  /// Removes and returns a duration, or "" if the field is absent.
   public String duration(String name) {
     return has(name) ? GoDuration.format(number(name)) : "";
   }

@@ -248,8 +248,7 @@ final class IncludeMerger {
     return extended.get(path);
   }
 
-  /// A deep copy with defaults, and without what `!reset` removes. Null if a required key is
-  /// missing.
+  /// Returns a deep copy with defaults and after each `!reset`; null if a required key is missing.
   private @Nullable Value completed(Value value, SchemaType type, String key) {
     if (value instanceof Sequence sequence) {
       var items = new ArrayList<Value>();

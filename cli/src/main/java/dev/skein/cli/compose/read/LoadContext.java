@@ -25,7 +25,7 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// What all files of a project share while they are read: the problems, and the limits.
+/// The diagnostics and the limits that all files of a project share while they are read.
 final class LoadContext {
   /// Maximum number of files that are read. A file counts each time.
   static final int FILES_MAX = 1_000;
@@ -33,7 +33,7 @@ final class LoadContext {
   /// Maximum size of a project, in characters: its files, and all that they expand to.
   static final int SIZE_MAX = 16 << 20;
 
-  /// What a value adds to the size, apart from its text.
+  /// The size that each value adds, apart from its text.
   static final int VALUE_SIZE = 16;
 
   private static final int QUOTED_MAX = 80;

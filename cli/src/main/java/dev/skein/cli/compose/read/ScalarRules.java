@@ -73,7 +73,7 @@ final class ScalarRules {
     }
   }
 
-  /// What a value of the type looks like.
+  /// Describes a valid value of the type.
   static String expected(SchemaType type) {
     return switch (type.kind()) {
       case TEXT, VALUE, ANY -> "a text, in quotes if it has \": \" or begins with { or [";

@@ -31,7 +31,7 @@ record SchemaType(String name, Kind kind, @Nullable SchemaType element, Map<Stri
     DURATION,
     /// A file's permissions.
     MODE,
-    /// A path on the client's machine.
+    /// A path on the client's computer.
     PATH,
     /// A path, or the address of something that a builder fetches.
     CONTEXT,

@@ -92,7 +92,7 @@ final class ValueMerger {
     return new Sequence(place, List.copyOf(unique.values()));
   }
 
-  /// What an item is about; null if the list may repeat its items.
+  /// Returns the key that identifies an item, or null if the list may repeat its items.
   private static @Nullable String identity(SchemaType list, Value item) {
     if (item instanceof Scalar scalar) {
       var repeats = List.of("command", "test", "[text]", "any").contains(list.name());

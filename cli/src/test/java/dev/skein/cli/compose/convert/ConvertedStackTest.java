@@ -605,8 +605,8 @@ class ConvertedStackTest {
           renew: {image: a, volumes: ["./certs/:/out"]}
         """;
     var converted = convert(yaml);
-    var shipments = converted.conversion().shipments();
-    assertThat(shipments)
+    var binds = converted.conversion().binds();
+    assertThat(binds)
         .extracting(BindImage::source)
         .containsExactly(
             directory.resolve("nginx.conf"),
@@ -621,12 +621,11 @@ class ConvertedStackTest {
             MountSpec::getReadOnly,
             mount -> mount.getImageOptions().getSubpath() + mount.getVolumeOptions().getSeedImage())
         .containsExactly(
-            tuple(MountType.MOUNT_TYPE_IMAGE, shipments.get(0).tag(), true, BindImage.FILE),
-            tuple(MountType.MOUNT_TYPE_IMAGE, shipments.get(1).tag(), true, ""),
+            tuple(MountType.MOUNT_TYPE_IMAGE, binds.get(0).tag(), true, BindImage.FILE),
+            tuple(MountType.MOUNT_TYPE_IMAGE, binds.get(1).tag(), true, ""),
             // Other names would part users from their data.
-            tuple(MountType.MOUNT_TYPE_VOLUME, "shop_certs-5c99e9c5", true, shipments.get(2).tag()),
-            tuple(
-                MountType.MOUNT_TYPE_VOLUME, "shop_data-8d777f38", false, shipments.get(3).tag()));
+            tuple(MountType.MOUNT_TYPE_VOLUME, "shop_certs-5c99e9c5", true, binds.get(2).tag()),
+            tuple(MountType.MOUNT_TYPE_VOLUME, "shop_data-8d777f38", false, binds.get(3).tag()));
     assertThat(converted.container("renew").getMounts(0).getSource())
         .isEqualTo(mounts.get(2).getSource());
     assertThat(converted.spec("web").getShippedFromMap())
@@ -646,7 +645,7 @@ class ConvertedStackTest {
     Files.createDirectory(directory.resolve("uploads"));
     var converted = convert("services: {web: {image: a, volumes: ['./uploads:/uploads']}}");
     assertThat(converted.container("web").getMounts(0).getVolumeOptions().getSeedImage())
-        .isEqualTo(converted.conversion().shipments().getFirst().tag());
+        .isEqualTo(converted.conversion().binds().getFirst().tag());
   }
 
   @Test

@@ -43,7 +43,7 @@ public record UserEndpoints(ControlClient control) {
             .answersEmpty(204, users::remove));
   }
 
-  /// Without a version, it replaces any.
+  /// Updates a user. A request without a version replaces any version.
   private void update(ApiRequest<UserSpec> request) throws StatusException {
     var asked = UpdateObjectRequest.newBuilder().setRef(request.parameter("id"));
     var user = asked.getObjectBuilder().getUserBuilder().setSpec(request.body());

@@ -25,7 +25,7 @@ public record CapacityEndpoints(ControlClient control) {
   private static final String PLAN =
       "/skein/v1/consolidation?without&loadFactor&keepVolumes&range&minHistory";
 
-  /// A plan may wait for nodes and for other plans.
+  /// The timeout for a plan, which may wait for nodes and for other plans.
   private static final int ANSWER_SECONDS = 50;
 
   public List<Operation<?, ?>> operations() {

@@ -43,7 +43,7 @@ public record ArchiveEndpoints(LocalContainers containers) {
           12,
           1L << 24);
 
-  /// The same for set-user-ID, set-group-ID and sticky.
+  /// The bits of Go's `FileMode` for set-user-ID, set-group-ID and sticky.
   private static final Map<Integer, Long> FLAGS =
       Map.of(04000, 1L << 23, 02000, 1L << 22, 01000, 1L << 20);
 

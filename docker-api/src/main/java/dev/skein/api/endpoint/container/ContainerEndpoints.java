@@ -213,7 +213,7 @@ public record ContainerEndpoints(
     return deleted.build();
   }
 
-  /// False if it was started or removed meanwhile.
+  /// Removes a container. Returns false if it was started or removed meanwhile.
   private boolean pruned(String id) throws StatusException {
     try {
       containers.call().remove(ContainerRemoval.newBuilder().setRef(id).build());
@@ -236,7 +236,7 @@ public record ContainerEndpoints(
                     .setRef(request.parameter("id"))
                     .setCondition(condition)
                     .build());
-    // The answer's head tells the client that it may start the container without missing its end.
+    // The response's head tells the client that it may start the container without missing its end.
     states.read();
     return sink -> {
       var exit = ContainerExit.newBuilder().setStatusCode(states.read().getExitCode());
@@ -277,7 +277,7 @@ public record ContainerEndpoints(
     return sink -> {
       var before = ContainerStats.getDefaultInstance();
       for (var now = sample(container); now != null; now = sample(container)) {
-        // The use of the processor takes two samples.
+        // Measuring CPU usage takes two samples.
         if (!once || before.hasRead() || request.flag("one-shot")) {
           var line = ContainerViews.stats(container, before, now, host.processors(), memory);
           sink.write(Reply.line(line));
@@ -293,7 +293,7 @@ public record ContainerEndpoints(
     };
   }
 
-  /// Null once the container is removed.
+  /// Returns a sample, or null once the container is removed.
   private @Nullable ContainerStats sample(ContainerInfo container) throws StatusException {
     try {
       return containers.call().stats(ref(container.getId()));

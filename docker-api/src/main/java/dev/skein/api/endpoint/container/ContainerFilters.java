@@ -16,8 +16,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
-/// Docker's filters for containers and their events. All filters must match. The values of one are
-/// alternatives, except for labels. Pure.
+/// Docker's filters for containers and their events. All filters must match. The values of one
+/// filter are alternatives, except for labels. Pure.
 public final class ContainerFilters {
   private static final Set<String> STATES =
       Set.of("created", "restarting", "running", "removing", "paused", "exited", "dead");

@@ -106,7 +106,7 @@ public final class ContainerViews {
         .getMemoryStatsBuilder()
         .setUsage(now.getMemoryBytes())
         .setLimit(limit > 0 ? limit : machineBytes)
-        // Clients subtract the file cache, which the usage is without already.
+        // Clients subtract the file cache, which the usage already excludes.
         .putStats("inactive_file", 0);
     var disks = sample.getBlkioStatsBuilder();
     disks.addIoServiceBytesRecursiveBuilder().setOp("read").setValue(now.getReadBytes());

@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 /// `/skein/` for a task anywhere; both are then started, resized and inspected alike. A deployer's
 /// exec always goes through the leader, which decides.
 public final class ExecEndpoints {
-  /// Execs that are remembered. The oldest that doesn't run makes room.
+  /// The maximum number of remembered execs. The oldest exec that doesn't run is evicted.
   private static final int EXECS_MAX = 512;
 
   private static final int CONFIG_BYTES_MAX = 128 << 10;
@@ -187,7 +187,7 @@ public final class ExecEndpoints {
     return exec;
   }
 
-  /// The id of the caller's user, because a name may pass to another user.
+  /// Returns the id of the caller's user, because a name may pass to another user.
   private String caller() {
     var principal = Principals.CURRENT.get();
     var state = node.replica();

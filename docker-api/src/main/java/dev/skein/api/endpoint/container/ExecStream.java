@@ -36,14 +36,14 @@ final class ExecStream {
   /// Only a write shows whether a client that closed its sending side is still there.
   private static final int PROBE_SECONDS = 3;
 
-  /// A command that writes more for a client that has gone is killed, as `yes | head` would be.
+  /// A command that writes more than this for a client that has gone is killed, as in `yes | head`.
   private static final int DROPPED_BYTES_MAX = 4 << 20;
 
   /// How long a resize waits for a command that is being started.
   private static final int LAUNCH_SECONDS = 10;
 
-  /// Each part of an upload waits for the node's answer. This much is quick, and still too little
-  /// to delay the heartbeats on the same connection.
+  /// The size of an upload's parts, each of which waits for the node's response. This size is fast,
+  /// and still too small to delay the heartbeats on the same connection.
   private static final int COPY_PART_BYTES = 256 << 10;
 
   private final ExecBlockingV2Stub stub;
@@ -71,7 +71,7 @@ final class ExecStream {
     return begun.get() && exitCode == null;
   }
 
-  /// Null until it has ended.
+  /// Returns the exit code, or null until the command has ended.
   @Nullable Integer exitCode() {
     return exitCode;
   }
@@ -83,7 +83,7 @@ final class ExecStream {
     stub.send(ExecInput.newBuilder().setId(run.getId()).setSize(size).build());
   }
 
-  /// Starts it and drops its output.
+  /// Starts the command and drops its output.
   void startDetached() throws Exception {
     claim();
     var call = begin();
@@ -91,12 +91,13 @@ final class ExecStream {
     Thread.ofVirtual().name("api-exec").start(Context.current().fork().wrap(carrier));
   }
 
-  /// Starts it. Failures go into the stream, because Docker's client shows no others.
+  /// Starts the command. Failures go into the stream, because Docker's client shows no others.
   Response start(ApiVersion version) throws Exception {
     var type = LogStream.contentType(version, isFramed());
     claim();
-    // A client starts its container once it has the head, so an attach begins before. A command
-    // starts after the head, as in Docker: that keeps head and output apart behind a proxy too.
+    // A client starts its container once it has the head, so an attach begins before the head. A
+    // command starts after the head, as in Docker: that keeps head and output apart behind a proxy
+    // too.
     return new Response.Upgraded(
         type, endsWithClient() ? dialogue() : (source, sink) -> dialogue().hold(source, sink));
   }
@@ -181,7 +182,7 @@ final class ExecStream {
       }
     } catch (StatusException e) {
       if (relayed && e.getStatus().getCode() != Status.Code.NOT_FOUND) {
-        // Or the command would wait for the rest for ever.
+        // Otherwise the command would wait for the rest of its input for ever.
         call.cancel(
             "the command's input broke off: " + ErrorResponses.message(e.getStatus()), null);
       }

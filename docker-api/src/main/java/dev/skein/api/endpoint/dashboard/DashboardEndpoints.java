@@ -15,7 +15,7 @@ import java.util.List;
 
 /// `/skein/v1/dashboard/link`: makes a link that logs one browser in.
 public record DashboardEndpoints(ControlClient client, Page page) {
-  /// Where a browser finds the page.
+  /// Provides the URL at which a browser finds the page.
   @FunctionalInterface
   public interface Page {
     /// The API port's URL, unless there is none or the loopback address is asked for.

@@ -106,7 +106,8 @@ public record SettingEndpoints(ControlClient control, RegistryEndpoints registry
     }
   }
 
-  /// Pins the image to its digest. If the registry does not tell it, warns and leaves the tag.
+  /// Pins the image to its digest. If the registry does not give the digest, warns and leaves the
+  /// tag.
   private void setImage(
       TaskSpec.Builder task, String image, ApiRequest<?> request, ChangeResult.Builder result)
       throws InterruptedException {
@@ -167,7 +168,7 @@ public record SettingEndpoints(ControlClient control, RegistryEndpoints registry
     return ChangeResult.newBuilder().addAllWarnings(updated.getWarningsList()).build();
   }
 
-  /// Begins again if somebody else has changed the object between reading and writing.
+  /// Retries if somebody else has changed the object between reading and writing.
   private static <Q extends Message> ChangeResult inSequence(
       ApiRequest<Q> request, Operation.Handler<Q, ChangeResult> change) throws Exception {
     for (var attempt = 1; ; attempt++) {

@@ -64,7 +64,7 @@ public record ClusterImageEndpoints(ClusterImages images) {
     return BlobDigests.newBuilder().addAllDigests(missing).build();
   }
 
-  /// The newest first.
+  /// Lists the images, newest first.
   private StoredImageList list(ApiRequest<?> request) throws StatusException, InterruptedException {
     var state = images.latest();
     var name = request.query("name");

@@ -96,13 +96,14 @@ public final class ClusterImages {
     return Objects.requireNonNullElse(node.replica(), ClusterState.empty());
   }
 
-  /// The state with all that was committed before this call.
+  /// Returns the state with all changes that were committed before this call.
   ClusterState latest() throws StatusException, InterruptedException {
     requireManager();
     return reach(control.images().getIndex(StateIndexRequest.getDefaultInstance()).getIndex());
   }
 
-  /// The state's images for an admin; for others, those that the leader shows them.
+  /// Returns the state's images for an admin, and for other callers those that the leader shows
+  /// them.
   Collection<Image> seen(ClusterState state) throws StatusException, InterruptedException {
     return Access.ADMIN.isGranted()
         ? state.objects(Kinds.IMAGE).values()
@@ -111,7 +112,7 @@ public final class ClusterImages {
             .toList();
   }
 
-  /// [#latest], or without a leader the [#replica].
+  /// Returns [#latest], or the [#replica] if there is no leader.
   ClusterState newest() throws InterruptedException {
     try {
       return latest();
@@ -136,13 +137,13 @@ public final class ClusterImages {
     return replica();
   }
 
-  /// The image with a name, a digest or the beginning of one. Null if the cluster has none, and on
-  /// a node that is no manager.
+  /// Returns the image with a name, a digest or a digest prefix. Returns null if the cluster has no
+  /// such image, and on a node that is not a manager.
   public @Nullable Image find(String ref) throws InterruptedException {
     return isAvailable() ? StoredImages.find(newest(), ref) : null;
   }
 
-  /// Those of the blobs that must be uploaded before a commit.
+  /// Returns those of the blobs that must be uploaded before a commit.
   public List<String> missing(Collection<String> digests)
       throws IOException, StatusException, InterruptedException {
     var state = latest();
@@ -158,7 +159,8 @@ public final class ClusterImages {
     return missing;
   }
 
-  /// By digest, the blobs that a node can serve, and that will outlast a push that begins now.
+  /// Returns, by digest, the blobs that a node can serve and that will outlast a push that begins
+  /// now.
   private Map<String, Blob> kept(ClusterState state) {
     var limit = clock.instant().minus(StoredImages.GRACE.dividedBy(2));
     return blobs(
@@ -216,7 +218,8 @@ public final class ClusterImages {
     }
   }
 
-  /// A blob that was uploaded here or that belongs to an image, which may have to be fetched first.
+  /// Opens a blob that was uploaded here or that belongs to an image. It may have to be fetched
+  /// first.
   InputStream open(String digest) throws IOException {
     if (!node.blobs().touch(checked(digest), clock.instant())) {
       fetch(List.of(elsewhere(blobs(replica(), _ -> true), digest)));
@@ -240,8 +243,8 @@ public final class ClusterImages {
     }
   }
 
-  /// Makes an image of blobs that were uploaded here or that other images have, and moves the tags
-  /// to it. Returns when a second node has it, or with a warning.
+  /// Creates an image from blobs that were uploaded here or that other images have, and moves the
+  /// tags to it. Returns when a second node has the image, or with a warning.
   public StoredImage commit(CommitImageRequest request)
       throws IOException, StatusException, InterruptedException {
     var digest = checked(request.getDigest());
@@ -368,8 +371,8 @@ public final class ClusterImages {
     return removal;
   }
 
-  /// Removes the images that pass Docker's filters and that nothing names: those without a tag, or
-  /// all with `dangling=false`.
+  /// Removes the unreferenced images that pass Docker's filters: those without a tag, or all with
+  /// `dangling=false`.
   ImageRemoval prune(List<Filter> filters) throws StatusException, InterruptedException {
     var all = latest().objects(Kinds.IMAGE).values().stream().map(ClusterImages::info).toList();
     var chosen = BlobDigests.newBuilder();

@@ -86,7 +86,7 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
     };
   }
 
-  /// `POST /images/create?fromSrc=-`
+  /// Handles `POST /images/create?fromSrc=-`.
   Response.Body importFiles(ApiRequest<?> request)
       throws IOException, StatusException, InterruptedException {
     if (!"-".equals(request.query("fromSrc")) || !Upload.isCurrent()) {
@@ -104,7 +104,7 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
     }
   }
 
-  /// Returns warnings.
+  /// Stores the image in the cluster, or on this node if it is not a manager. Returns warnings.
   private List<String> keep(PackedImage image)
       throws IOException, StatusException, InterruptedException {
     if (!node.info().getControlAvailable()) {
@@ -161,13 +161,13 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
     return ApiException.notFound("No such image: " + ref);
   }
 
-  /// All blobs are on this node before the answer begins, so that a failure can be told.
+  /// All blobs are on this node before the response begins, so that a failure can be reported.
   private Response save(List<String> refs) throws IOException, InterruptedException {
     if (refs.isEmpty()) {
       throw badRequest("names is missing: name the images to save");
     }
     var files = new SpoolFiles(node.scratchDirectory());
-    // The context ends with the request, also if its answer never begins.
+    // The context ends with the request, even if the response never begins.
     Context.current().addListener(_ -> files.close(), Runnable::run);
     var images = new ArrayList<PackedImage>();
     for (var ref : new LinkedHashSet<>(refs)) {

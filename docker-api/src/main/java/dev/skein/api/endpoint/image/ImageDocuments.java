@@ -27,7 +27,7 @@ final class ImageDocuments {
   private static final int LABELS_KEPT = 64;
   private static final int CHARACTERS_KEPT = 256;
 
-  /// A timestamp must be earlier.
+  /// A timestamp must be earlier than this.
   private static final Instant YEAR_10000 = Instant.parse("+10000-01-01T00:00:00Z");
 
   private static final List<String> INDEX_TYPES =
@@ -49,7 +49,7 @@ final class ImageDocuments {
           return () -> cluster.open(blob);
         };
     try {
-      // The size follows, once the document is known to be small.
+      // The size is set later, once the document is known to be small.
       var top = new Blob("", digest, 0, () -> cluster.open(digest));
       mediaType = mediaType(top.json());
       add(digest, Blob.copy(top.content(), OutputStream.nullOutputStream()));
@@ -85,7 +85,7 @@ final class ImageDocuments {
     return image;
   }
 
-  /// The configuration for this machine's platform, or else the first.
+  /// Returns the configuration for this host's platform, or else the first configuration.
   JsonObject config() {
     var own =
         Platform.newBuilder().setOs(HostInfo.OS).setArchitecture(HostInfo.ARCHITECTURE).build();

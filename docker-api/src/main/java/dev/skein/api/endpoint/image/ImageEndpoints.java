@@ -212,7 +212,7 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
         var _ = images().remove(ref);
       }
     } catch (StatusException _) {
-      // The node has no copy, or one that is in use.
+      // The node has no copy, or its copy is in use.
     }
   }
 
@@ -236,7 +236,7 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
         return;
       }
     } catch (StatusException _) {
-      // The node lacks it, or the pull says what is wrong.
+      // The node lacks the image, or the pull says what is wrong.
     }
     var isId = StoredImages.find(requireNonNull(state), ImageName.parse(ref)) == null;
     var name = isId ? NodeImages.UNTAGGED + "@" + stored.getId() : ref;
@@ -246,8 +246,8 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
     }
   }
 
-  /// As with Docker, a failure before the first line is the answer's status, and a later one its
-  /// last line.
+  /// As with Docker, a failure before the first line is the response's status, and a later failure
+  /// is its last line.
   private Response.Body pull(ApiRequest<?> request) throws StatusException, InterruptedException {
     var call =
         images()

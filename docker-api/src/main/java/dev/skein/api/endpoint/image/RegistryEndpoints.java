@@ -38,13 +38,13 @@ public record RegistryEndpoints(LocalNode node, ClusterImages cluster) {
             .answers(Distribution.class, this::distribution));
   }
 
-  /// The login in a request's `X-Registry-Auth`; empty without one.
+  /// Returns the login in a request's `X-Registry-Auth`, or an empty login if the header is absent.
   public static RegistryAuth auth(ApiRequest<?> request) {
     if (request.registryAuth().isEmpty()) {
       return RegistryAuths.NONE;
     }
     try {
-      // Clients use either alphabet.
+      // Clients use either Base64 alphabet.
       var bytes =
           Base64.getUrlDecoder().decode(request.registryAuth().replace('+', '-').replace('/', '_'));
       var json = JsonParser.parseString(new String(bytes, StandardCharsets.UTF_8));
@@ -72,7 +72,7 @@ public record RegistryEndpoints(LocalNode node, ClusterImages cluster) {
   }
 
   private LoginStatus login(ApiRequest<?> request) throws StatusException {
-    // Read as leniently as the header.
+    // Read the body as leniently as the header.
     var body = request.json();
     ImageRights.requireRegistry(cluster.replica(), ImageName.hostOf(field(body, "serveraddress")));
     var _ =
@@ -90,7 +90,7 @@ public record RegistryEndpoints(LocalNode node, ClusterImages cluster) {
     var name = request.parameter("name");
     var found = Distribution.newBuilder();
     var manifest = found.getManifestBuilder();
-    // For processes, an empty digest keeps Docker's client from warning that there is none.
+    // For processes, an empty digest keeps Docker's client from warning of a missing digest.
     if (!ProcessImage.matches(name)) {
       var image = resolve(name, auth(request));
       manifest.setMediaType(image.getMediaType()).setDigest(image.getDigest());

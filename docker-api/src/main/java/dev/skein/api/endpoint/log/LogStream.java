@@ -44,7 +44,7 @@ public record LogStream(ControlClient control, ObjectKind kind) {
   private static final String FRAMED = "application/vnd.docker.multiplexed-stream";
   private static final String RAW = "application/vnd.docker.raw-stream";
 
-  /// The answer with a log, or with a command's output.
+  /// The response with a log, or with a command's output.
   public static final Reply<Response> FRAMES = Reply.bytes(FRAMED, RAW);
 
   private static final byte NOTICE = 4;
@@ -83,7 +83,7 @@ public record LogStream(ControlClient control, ObjectKind kind) {
             var parts = new SwarmLogs(control, logs);
             for (var part = parts.read(); part != null; part = parts.read()) {
               if (parts.isInterrupted()) {
-                // The next leader is asked for all that is missing, and warns anew.
+                // The next leader is asked for all missing lines, and repeats its warnings.
                 warnings.clear();
               }
               var frames = lines.of(part);

@@ -24,7 +24,8 @@ final class SwarmLogs {
     this.request = request;
   }
 
-  /// Waits for the next part, a follower also while there is no leader; null at the end.
+  /// Waits for the next part, or returns null at the end. A follower also waits while there is no
+  /// leader.
   @Nullable LogsResponse read() throws StatusException, InterruptedException {
     while (true) {
       try {
@@ -77,7 +78,7 @@ final class SwarmLogs {
     var told =
         LogsResponse.newBuilder().setNotice("the leader has gone; the logs continue with the next");
     if (last.getPartial()) {
-      // Another task's line may come before the rest of this one.
+      // Another task's line may come before the rest of this line.
       last = last.toBuilder().clearLine().setPartial(false).build();
       told.addLines(last);
     }

@@ -108,7 +108,7 @@ public record NetworkEndpoints(
             value -> ApiException.parsed(() -> FilterValue.isTrue("dangling", value)) == unused);
   }
 
-  /// They belong to the node, so only admins see them.
+  /// Bridge networks belong to the node, so only admins see them.
   private List<NetworkDelta> bridges() throws StatusException {
     return node.local() == null || !ADMIN.isGranted()
         ? List.of()

@@ -21,7 +21,7 @@ public final class DockerViews {
   /// A node, with `tls` as the details of its root certificates.
   public static JsonObject node(Node node, JsonObject tls) {
     var json = ProtoJson.toJson(node);
-    // Docker's clients read these without a check.
+    // Docker's clients read these fields without a check.
     ensureObject(json, "Spec");
     var description = ensureObject(json, "Description");
     ensureObject(description, "Platform");
@@ -80,7 +80,7 @@ public final class DockerViews {
       portStatus.add("Ports", shown);
       insertDefaults(portStatus);
     }
-    // Not in Docker's API: saves clients a request for the service's name.
+    // This field is not in Docker's API. It saves clients a request for the service's name.
     if (!detail.getServiceName().isEmpty()) {
       json.addProperty("ServiceName", detail.getServiceName());
     }

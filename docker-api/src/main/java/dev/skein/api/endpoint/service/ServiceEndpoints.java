@@ -43,7 +43,7 @@ import java.util.List;
 
 /// `/services`: the swarm's services.
 public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNames names) {
-  /// Generated names to try, as some may be taken.
+  /// The number of generated names to try, as some may be taken.
   private static final int MAX_NAME_ATTEMPTS = 5;
 
   public List<Operation<?, ?>> operations() {
@@ -100,7 +100,7 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
   }
 
   /// Docker's client waits until all of a job's tasks have completed, and gives up only on a paused
-  /// update. So a run that has ended short of that is shown as one.
+  /// update. So a run that has ended short of that is shown as a paused update.
   private Service pausedIfFailed(Service job) throws StatusException {
     var run = explain(job.getId());
     if (!run.getSettled() || run.getAchievedTasks() >= run.getWantedTasks()) {
@@ -230,8 +230,8 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
     return ProcessImage.normalized(read);
   }
 
-  /// The spec as the user wrote it, unless an older manager may lead: its admission fills in no
-  /// counts. A cluster's level never falls, so an outdated replica does no harm.
+  /// Returns the spec as the user wrote it, unless an older manager may lead: its admission fills
+  /// in no counts. A cluster's level never falls, so an outdated replica does no harm.
   private ServiceSpec forLeader(ServiceSpec spec) {
     var replica = node.replica();
     var cluster = replica == null ? null : replica.cluster();

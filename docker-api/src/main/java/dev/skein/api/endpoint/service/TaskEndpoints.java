@@ -28,7 +28,8 @@ public record TaskEndpoints(ControlClient control, LocalNode node) {
   private static final Logger LOG = LoggerFactory.getLogger(TaskEndpoints.class);
   private static final String UP_TO_DATE = "_up-to-date";
 
-  /// A container can be inspected without a leader; its task is waited for this long.
+  /// How long to wait for a container's task. The container itself can be inspected without a
+  /// leader.
   private static final int TASK_SECONDS = 3;
 
   public List<Operation<?, ?>> operations() {
@@ -98,8 +99,8 @@ public record TaskEndpoints(ControlClient control, LocalNode node) {
     }
   }
 
-  /// What a deployer gets for a container, which `docker exec` inspects first: the task of that id,
-  /// on any node.
+  /// Returns a deployer's view of a container, which `docker exec` inspects first: the task of that
+  /// id, on any node.
   public JsonObject asContainer(ApiRequest<?> request) throws StatusException {
     var found = control.get(ObjectKind.OBJECT_KIND_TASK, request.parameter("id"));
     var json = view(request, found);

@@ -45,7 +45,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /// Backup and restore. A backup may exceed the limit of a request's body, so the client sends it on
-/// the upgraded connection; the answer there is one JSON object, with only a `message` after a
+/// the upgraded connection. The response there is one JSON object, with only a `message` after a
 /// failure.
 public record BackupEndpoints(ControlClient control, LocalNode node, InstantSource clock) {
   private static final String FILE = "application/octet-stream";
@@ -82,8 +82,8 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
         .at(backup.info().getIndex());
   }
 
-  /// This manager's own copy, once it has every acknowledged change. The passphrase thus never
-  /// leaves this node.
+  /// Returns this manager's own copy of the state, once it has every acknowledged change. The
+  /// passphrase thus never leaves this node.
   private ClusterState latest() {
     long index;
     try {
@@ -111,7 +111,7 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
     var restore = request.body().toBuilder().clearSource().build();
     var passphrase = passphrase(restore.getPassphrase(), false);
     checkWait(restore);
-    // Before the file is read: a manager may have no memory for a second state.
+    // Check this before the file is read, since a manager may have no memory for a second state.
     if (node.info().getLocalNodeState() != LocalNodeState.LOCAL_NODE_STATE_INACTIVE) {
       throw unavailable(
           "This node is already part of a swarm. Restore on another node, or run \"skein swarm"
@@ -148,7 +148,7 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
 
   private Response.Body recover(ApiRequest<RestoreRequest> request) {
     checkWait(request.body());
-    // The lines name the URL, so it must not hold a password.
+    // The progress lines name the URL, so it must not hold a password.
     var _ =
         ApiException.parsed(() -> RepositoryLocation.parse(request.body().getSource().getUrl()));
     return reporting(
@@ -162,8 +162,8 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
   }
 
   /// Does the work on a platform thread, because hashing images would occupy a carrier of virtual
-  /// threads. Each step of it has a deadline. The latest activity is repeated as a sign of life,
-  /// and the work is interrupted if the client has gone.
+  /// threads. Each step has a deadline. The latest activity is repeated as a keep-alive, and the
+  /// work is interrupted if the client has gone.
   private static Response.Body reporting(Work work) {
     return sink -> {
       var lines = new LinkedBlockingQueue<BackupProgress>();

@@ -39,7 +39,7 @@ final class ClusterView {
     var shown = cluster.toBuilder().clearJoinTokens();
     insertDefaults(shown);
     var json = ProtoJson.toJson(shown.build());
-    // Docker's client counts the nodes whose issuer is this one.
+    // Docker's client counts the nodes that have this issuer.
     var goal =
         cluster.hasRootRotation() ? cluster.getRootRotation().getNext() : cluster.getRootCa();
     var tls = tlsInfo(goal.getCertificate());
@@ -86,7 +86,7 @@ final class ClusterView {
       json.addProperty(
           "CertIssuerPublicKey", base64.encodeToString(certificate.getPublicKey().getEncoded()));
     } catch (CertificateException e) {
-      // A node may report anything; it then has no issuer.
+      // A node may report invalid data, and then has no issuer.
     }
     return json;
   }

@@ -71,7 +71,7 @@ public record NodeEndpoints(ControlClient control, LocalNode node) {
         shown, parsed.computeIfAbsent(roots.isEmpty() ? root() : roots, ClusterView::tlsInfo));
   }
 
-  /// For nodes that have reported none: the cluster's root, from this manager's own replica.
+  /// Returns the cluster's root from this manager's own replica, for nodes that have reported none.
   private String root() {
     var replica = node.replica();
     var cluster = replica == null ? null : replica.cluster();

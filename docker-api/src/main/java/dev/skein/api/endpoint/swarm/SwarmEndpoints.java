@@ -86,7 +86,7 @@ public record SwarmEndpoints(ControlClient control, LocalNode node) {
       // Docker's client always sends this default; keep the node's listen address.
       init = init.toBuilder().clearListenAddr().build();
     }
-    // A bare string, as Docker answers.
+    // Docker answers with a bare string.
     return Response.json(new JsonPrimitive(node.init(init)));
   }
 

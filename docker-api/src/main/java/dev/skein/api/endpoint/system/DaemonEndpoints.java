@@ -29,8 +29,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// `/skein/v1/`: what a daemon tells about itself beyond Docker's API. Every daemon answers, in any
-/// state, but only a manager has a `state`.
+/// `/skein/v1/`: a daemon's information about itself beyond Docker's API. Every daemon answers, in
+/// any state, but only a manager has a `state`.
 public record DaemonEndpoints(
     ApiConfig config, ControlClient control, LocalNode node, HostInfo host, Instant startedAt) {
   public List<Operation<?, ?>> operations() {
@@ -86,7 +86,7 @@ public record DaemonEndpoints(
         .build();
   }
 
-  /// A brief one has only failures and warnings, because each node passes some twenty checks.
+  /// A brief diagnosis has only failures and warnings, because each node passes some twenty checks.
   private Diagnosis diagnosis(ApiRequest<?> request) {
     var all = node.support().diagnose();
     if (!request.flag("brief")) {
@@ -103,7 +103,8 @@ public record DaemonEndpoints(
     return brief.build();
   }
 
-  /// Writes a JSON array file by file, so that the client keeps the first ones if this daemon dies.
+  /// Writes a JSON array file by file, so that the client keeps the first files if this daemon
+  /// dies.
   private void bundle(Response.Sink sink) throws IOException, InterruptedException {
     var separator = new AtomicReference<>("");
     sink.write("[".getBytes(UTF_8));

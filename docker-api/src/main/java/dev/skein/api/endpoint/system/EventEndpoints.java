@@ -106,7 +106,8 @@ public record EventEndpoints(ControlClient control, LocalNode node, InstantSourc
         .contains(Filter.newBuilder().setName("type").addValues("container").build());
   }
 
-  /// Returns when all have ended, or one has failed; the request's end then cancels the others.
+  /// Returns when all bodies have ended, or one has failed. The request's end then cancels the
+  /// others.
   private static void writeAll(List<Response.Body> bodies, Response.Sink sink)
       throws InterruptedException, ExecutionException {
     var writers =

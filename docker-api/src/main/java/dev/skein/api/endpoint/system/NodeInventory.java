@@ -22,9 +22,9 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/// What a node holds: `/system/df`, and the counts of `/info`.
+/// A node's inventory: `/system/df`, and the counts of `/info`.
 public record NodeInventory(LocalContainers containers, LocalNode node, InstantSource clock) {
-  /// `/info` must answer even while containerd hangs.
+  /// The timeout for counting, since `/info` must answer even while containerd hangs.
   private static final int COUNT_SECONDS = 3;
 
   public List<Operation<?, ?>> operations() {
@@ -44,7 +44,7 @@ public record NodeInventory(LocalContainers containers, LocalNode node, InstantS
     }
     var volumes = VolumeQuery.newBuilder().setUsage(true).build();
     usage.addAllVolumes(VolumesGrpc.newBlockingV2Stub(local).list(volumes).getVolumesList());
-    // An estimate: images that share equally much are taken to share the same layers.
+    // This is an estimate: images with equal shared sizes are assumed to share the same layers.
     usage.setLayersSize(
         images.stream().mapToLong(image -> image.getSize() - image.getSharedSize()).sum()
             + images.stream().mapToLong(image -> image.getSharedSize()).distinct().sum());

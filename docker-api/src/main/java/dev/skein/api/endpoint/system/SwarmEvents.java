@@ -53,7 +53,7 @@ final class SwarmEvents {
     }
   }
 
-  /// A leader of an earlier release does not tell where a stream without events stands. And a
+  /// A leader of an earlier release does not report the position of a stream without events. And a
   /// client does not wait for a leader beyond the end that it has named.
   private boolean mayGoOn() {
     return (complete > 0 || request.hasSince())

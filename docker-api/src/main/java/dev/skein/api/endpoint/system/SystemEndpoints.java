@@ -25,7 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.TreeMap;
 
-/// `/_ping`, `/version` and `/info`: the daemon and its machine, in or out of a swarm.
+/// `/_ping`, `/version` and `/info`: the daemon and its host, in or out of a swarm.
 public record SystemEndpoints(
     ApiConfig config,
     ControlClient control,
@@ -33,7 +33,7 @@ public record SystemEndpoints(
     NodeInventory inventory,
     HostInfo host,
     InstantSource clock) {
-  /// Portainer's forms offer only these.
+  /// The reported drivers. Portainer's forms offer only these.
   private static final SystemInfo.Plugins DRIVERS =
       SystemInfo.Plugins.newBuilder()
           .addVolume("local")

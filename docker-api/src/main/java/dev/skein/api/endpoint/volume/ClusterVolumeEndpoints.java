@@ -27,7 +27,7 @@ import java.util.concurrent.TimeUnit;
 /// `/skein/v1/volumes` and `/skein/v1/volume-jobs`: the volumes of all nodes, their moves, and the
 /// migrations of tasks.
 public record ClusterVolumeEndpoints(ControlClient control) {
-  /// Longer than the leader waits for a node that measures or deletes many files.
+  /// This timeout exceeds the leader's wait for a node that measures or deletes many files.
   private static final int PATIENCE_MINUTES = 12;
 
   public List<Operation<?, ?>> operations() {

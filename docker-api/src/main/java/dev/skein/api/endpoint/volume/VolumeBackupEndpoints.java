@@ -32,7 +32,7 @@ import java.util.concurrent.TimeUnit;
 public record VolumeBackupEndpoints(ControlClient control) {
   private static final ObjectKind KIND = ObjectKind.OBJECT_KIND_REPOSITORY;
 
-  /// Longer than the leader waits for nodes that open repositories.
+  /// This timeout exceeds the leader's wait for nodes that open repositories.
   private static final int PATIENCE_MINUTES = 12;
 
   private static final int CHECK_MINUTES = 62;
@@ -70,7 +70,7 @@ public record VolumeBackupEndpoints(ControlClient control) {
             .answers(VolumeJobList.class, request -> leader().restore(request.body())));
   }
 
-  /// Without a version, it replaces any.
+  /// Saves a repository. A request without a version replaces any version.
   private SavedRepository save(ApiRequest<RepositorySpec> request, String ref)
       throws StatusException {
     var asked =

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 
 /// Validates the settings of the managers' API port.
 public final class ApiPortRules {
-  /// Each token carries them.
+  /// The maximum number of names, which every token carries.
   private static final int NAMES_MAX = 8;
 
   private ApiPortRules() {}
@@ -64,7 +64,7 @@ public final class ApiPortRules {
     }
   }
 
-  /// The API can't take a port or a host from a service.
+  /// Checks that the API takes no port or host name from a service.
   public static void checkChange(ClusterState state, ClusterSpec spec) throws Rejection {
     var api = spec.getApi();
     if (api.equals(ApiPortSettings.settings(state))) {

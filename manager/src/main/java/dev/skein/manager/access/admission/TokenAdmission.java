@@ -37,14 +37,14 @@ public final class TokenAdmission {
   private static final Duration LINK_LIFETIME = Duration.ofMinutes(10);
   private static final Duration SESSION_LIFETIME = Duration.ofHours(12);
 
-  /// How long an expired API token stays listed, and its holder is told why it is refused.
+  /// How long an expired API token stays listed, so that its holder learns why it is refused.
   private static final Duration KEPT = Duration.ofDays(7);
 
   private static final int DESCRIPTION_CHARS = 256;
 
   private TokenAdmission() {}
 
-  /// Makes a token for programs.
+  /// Creates an API token for programs.
   public record Create(CreateTokenRequest request, Credential credential, Instant now)
       implements Mutation.WithRules {
     @Override
@@ -69,10 +69,10 @@ public final class TokenAdmission {
     }
   }
 
-  /// Makes a link for the caller, or for a named user.
+  /// Creates a link for the caller, or for a named user.
   public record CreateLink(String user, Principal caller, Credential credential, Instant now)
       implements Mutation.WithRules {
-    /// Without a token, the link has no user, and so is an admin's.
+    /// A caller without a token creates a link without a user, which has admin rights.
     @Override
     public UserRole role() {
       return isOwn() && !caller.getTokenId().isEmpty()
@@ -103,8 +103,8 @@ public final class TokenAdmission {
     }
   }
 
-  /// Makes a session of the caller's link or API token. Of two trades of one link, the second
-  /// conflicts with its removal.
+  /// Trades the caller's link or API token for a session. If a link is traded twice, the second
+  /// trade conflicts with the link's removal.
   public record BeginSession(Principal caller, Credential credential, Instant now)
       implements Mutation.WithRules {
     @Override
@@ -161,7 +161,7 @@ public final class TokenAdmission {
     }
   }
 
-  /// The removals of the tokens that are of no more use.
+  /// Returns the changes that remove obsolete tokens.
   public static List<Change> sweep(ClusterState state, Instant now) {
     return removal(
         state,
@@ -191,7 +191,7 @@ public final class TokenAdmission {
     return token;
   }
 
-  /// Lets a token expire at `end`, or with its parent if that is earlier.
+  /// Makes a token expire at `end`, or with its parent if that is earlier.
   private static void limit(ClusterState state, Token.Builder token, Instant end) {
     var parent = state.objects(Kinds.TOKEN).get(token.getParentId());
     token.setExpiresAt(
@@ -200,7 +200,8 @@ public final class TokenAdmission {
             : Times.timestamp(end));
   }
 
-  /// The user's tokens of the same kind, the newest first. Admins without a user count as one.
+  /// Returns the user's tokens of the same kind, newest first. Admins without a user count as one
+  /// user.
   private static List<Token> siblings(ClusterState state, Token.Builder token) {
     return state.objects(Kinds.TOKEN).values().stream()
         .filter(each -> each.getKind() == token.getKind())
@@ -209,7 +210,7 @@ public final class TokenAdmission {
         .toList();
   }
 
-  /// The oldest give way, so that forgotten logins lock nobody out.
+  /// Returns the oldest tokens, which are evicted so that forgotten logins lock nobody out.
   private static List<Token> evicted(ClusterState state, Token.Builder token, int max) {
     return siblings(state, token).stream().skip(max - 1).toList();
   }

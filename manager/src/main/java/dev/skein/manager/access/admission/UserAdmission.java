@@ -30,7 +30,7 @@ public final class UserAdmission implements KindRules<User> {
   private static final int STACKS_MAX = 100;
   private static final int SHARES_MAX = 100;
 
-  /// Without `=`, spaces and commas, so that no name looks like `uid=0` in the audit log.
+  /// Names have no `=`, spaces or commas, so that none looks like `uid=0` in the audit log.
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.@-]{0,63}");
 
   private static final Set<String> RESERVED =
@@ -59,7 +59,7 @@ public final class UserAdmission implements KindRules<User> {
     return Admitted.of(id, ChangeSets.create(kind(), user.build()));
   }
 
-  /// A spec without a name keeps the name.
+  /// Updates a user. If the new spec has no name, the user keeps the old name.
   @Override
   public Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
     var user = Lookup.object(state, kind(), update.request().getRef());
@@ -83,7 +83,7 @@ public final class UserAdmission implements KindRules<User> {
     return new Admitted(user.getId(), changes, List.of());
   }
 
-  /// The spec without repeated stacks and shares.
+  /// Validates the spec and returns it without duplicate stacks and shares.
   private static UserSpec.Builder checked(UserSpec spec) throws Rejection {
     var role = spec.getRole();
     if (role == UserRole.USER_ROLE_UNSPECIFIED || role == UserRole.UNRECOGNIZED) {

@@ -6,7 +6,7 @@ import dev.skein.proto.v1.StackContent;
 import java.util.Set;
 import java.util.TreeSet;
 
-/// Hides in the differences between specs what [Redaction] hides from viewers in the specs.
+/// Hides in spec diffs the values that [Redaction] hides from viewers in specs.
 final class DiffRedaction {
   /// The JSON names of the specs' hidden fields.
   private static final Set<String> NAMES = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);

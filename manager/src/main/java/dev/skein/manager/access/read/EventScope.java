@@ -7,8 +7,8 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Narrows events. An event has its object's name and labels, so it is judged without the object,
-/// which may be gone.
+/// Filters events for a caller. An event has its object's name and labels, so it is judged without
+/// the object, which may be gone.
 final class EventScope {
   /// The attributes whose values viewers see. The others are labels, and errors, which may quote
   /// a spec that is gone.

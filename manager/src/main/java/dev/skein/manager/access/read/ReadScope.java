@@ -30,8 +30,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What one caller may see of one state. A kind of object that is not named here is for admins
-/// only. Made for one request, at no cost; not thread-safe.
+/// The part of one state that one caller may read. Kinds of objects that are not named here are for
+/// admins only. An instance is cheap and serves one request. Not thread-safe.
 public final class ReadScope {
   private static final Principal ADMIN =
       Principal.newBuilder().setRole(UserRole.USER_ROLE_ADMIN).build();
@@ -51,17 +51,17 @@ public final class ReadScope {
     return new ReadScope(principal, state);
   }
 
-  /// Of the caller whom this thread serves.
+  /// Returns the scope of the current RPC's caller.
   public static ReadScope current(ClusterState state) {
     return of(Principals.CURRENT.get(), state);
   }
 
-  /// An admin's.
+  /// Returns an admin's scope.
   public static ReadScope all(ClusterState state) {
     return of(ADMIN, state);
   }
 
-  /// The whole state, with what the caller may not see.
+  /// Returns the whole state, including the objects that the caller may not see.
   public ClusterState state() {
     return state;
   }
@@ -72,14 +72,14 @@ public final class ReadScope {
     return principal.getRole() == UserRole.USER_ROLE_ADMIN;
   }
 
-  /// Whether the caller sees all stacks and what belongs to none: an admin, or a viewer without
-  /// stacks.
+  /// Whether the caller sees all stacks and all objects outside stacks, as admins and viewers
+  /// without stacks do.
   public boolean seesAll() {
     return isAdmin()
         || (principal.getRole() == UserRole.USER_ROLE_VIEWER && principal.getStacksCount() == 0);
   }
 
-  /// The empty name stands for what belongs to no stack.
+  /// Whether the caller sees a stack. The empty name stands for the objects outside stacks.
   public boolean seesStack(String name) {
     return seesAll()
         || (Principals.has(principal, UserRole.USER_ROLE_VIEWER) && tenant.hasStack(name));
@@ -114,7 +114,7 @@ public final class ReadScope {
         };
   }
 
-  /// The same for an object that may be gone, of which only its name and its stack are known.
+  /// Whether the caller sees an object that may be gone, given only its name and stack.
   public boolean sees(Kind<?> kind, String name, String stack) {
     return isAdmin()
         || switch (ObjectKind.forNumber(kind.number())) {
@@ -140,13 +140,13 @@ public final class ReadScope {
 
   // ---- Which values
 
-  /// Whether the caller sees the values of variables, commands and configs in what it sees.
+  /// Whether the caller sees the values of variables, commands and configs in visible objects.
   public boolean seesValues() {
     return Principals.has(principal, UserRole.USER_ROLE_DEPLOYER);
   }
 
-  /// An object that the caller sees, or a part of one, as the caller may read it. For a viewer, the
-  /// sentences in a service, task or stack also lose the values that they quote.
+  /// Redacts a visible object, or a part of one, for the caller. For a viewer, the sentences in a
+  /// service, task or stack also lose the values that they quote.
   @SuppressWarnings("unchecked") // A copy is of the same type.
   public <M extends Message> M redacted(M message) {
     if (message instanceof Node node && !isAdmin()) {
@@ -163,24 +163,24 @@ public final class ReadScope {
     return redacted(message, message);
   }
 
-  /// An answer about a service, task or stack, whose sentences may quote that object's values.
+  /// Redacts a response about a service, task or stack, which may quote that object's values.
   @SuppressWarnings("unchecked") // A copy is of the same type.
   public <M extends Message> M redacted(Message about, M answer) {
     return seesValues() ? answer : (M) redaction(about).apply(answer);
   }
 
-  /// Whether the caller may read, and so search for, the value of a label of what is no node.
+  /// Whether the caller may read, and so search for, a label's value on objects other than nodes.
   public boolean seesLabel(String name) {
     return seesValues() || Redaction.isShownLabel(name);
   }
 
-  /// A difference between two specs, without the values that [#redacted] hides in them.
+  /// Returns a spec diff without the values that [#redacted] hides in specs.
   public FieldChange redacted(FieldChange change) {
     return seesValues() ? change : DiffRedaction.redacted(change);
   }
 
-  /// One of Skein's sentences about a service, task or stack, without the values that it quotes
-  /// and without the output of a health check.
+  /// Removes quoted values and health check output from one of Skein's sentences about a service,
+  /// task or stack.
   public String sentence(Message about, String text) {
     return seesValues() || text.isEmpty() ? text : redaction(about).sentence(text);
   }
@@ -217,7 +217,7 @@ public final class ReadScope {
     return shown.build();
   }
 
-  /// Without the cluster's tokens, keys, backups, upgrades and moves.
+  /// Returns the cluster without its tokens, keys, backups, upgrades and moves.
   private static Cluster outline(Cluster cluster) {
     return Cluster.newBuilder()
         .setId(cluster.getId())
@@ -235,7 +235,7 @@ public final class ReadScope {
 
   // ---- Events
 
-  /// The event as the caller may read it; null if it is about something that the caller can't see.
+  /// Returns the redacted event, or null if the caller can't see the event's object.
   public @Nullable Event shown(Event event) {
     return isAdmin() ? event : EventScope.shown(this, event);
   }

@@ -20,11 +20,11 @@ import java.util.stream.Stream;
 ///
 /// Thread-safe.
 public final class Redaction {
-  /// What a viewer reads in place of a value.
+  /// The placeholder that a viewer reads in place of a value.
   public static final String HIDDEN = "<hidden>";
 
-  /// Ids, names and addresses: each line has a message and its fields. Every kind of object shows
-  /// its id and its name.
+  /// The fields with ids, names and addresses. Each line has a message and its fields. Every kind
+  /// of object shows its id and its name.
   static final Set<String> SHOWN =
       fields(
           """
@@ -94,7 +94,7 @@ public final class Redaction {
           """
               + idsAndNames());
 
-  /// Skein's own sentences. They may quote a withheld value, so they are scrubbed.
+  /// The fields with Skein's own sentences, which are scrubbed as they may quote a withheld value.
   static final Set<String> SCRUBBED =
       fields(
           """
@@ -128,7 +128,7 @@ public final class Redaction {
           VmSpec image_labels
           """);
 
-  /// What viewers see, who are no strangers: also the nodes' labels, and more settings.
+  /// The extra fields that viewers see: the nodes' labels and more settings.
   static final Set<String> SHOWN_TO_VIEWERS =
       fields(
           SHOWN,
@@ -162,7 +162,7 @@ public final class Redaction {
           VolumeOptions subpath
           """);
 
-  /// The sentences in answers to viewers.
+  /// The fields with sentences in responses to viewers.
   private static final Set<String> SENTENCES =
       fields(
           SCRUBBED,
@@ -175,14 +175,14 @@ public final class Redaction {
           StackStatus message
           """);
 
-  /// Labels often hold hashes of passwords, so viewers see only the values of these.
+  /// The labels whose values viewers see. Other labels often hold password hashes.
   private static final Set<String> STACK_LABELS = Set.of(Stacks.LABEL, "com.docker.stack.image");
 
-  /// The rest of such an error is the application's output, which may hold anything.
+  /// Matches a health check's error, whose rest is the application's output and may hold anything.
   private static final Pattern HEALTH_OUTPUT =
       Pattern.compile("(?s)(health check failed[^:]{0,40}: ).*");
 
-  /// The rest of such a line is the output of a backup's command, or quotes the command.
+  /// Matches a line whose rest is the output of a backup's command, or quotes the command.
   private static final Pattern BACKUP_OUTPUT =
       Pattern.compile("(?d)(the backup's command [^:\\n]{0,40}: ).*");
 
@@ -194,7 +194,7 @@ public final class Redaction {
   private final Set<String> serviceNames = new HashSet<>();
   private final boolean forViewers;
 
-  /// For support bundles.
+  /// Creates a redaction for support bundles.
   ///
   /// @param known the objects whose withheld values must not appear in free text either
   public Redaction(Iterable<? extends Message> known) {
@@ -204,7 +204,7 @@ public final class Redaction {
   Redaction(Iterable<? extends Message> known, boolean forViewers) {
     this.forViewers = forViewers;
     known.forEach(object -> learn(object, ""));
-    // A program is often called as its service is.
+    // A program often has the same name as its service.
     serviceNames.forEach(scrubber::forget);
   }
 
@@ -258,18 +258,18 @@ public final class Redaction {
     }
   }
 
-  /// Free text without the withheld values.
+  /// Removes the withheld values from free text.
   public String scrub(String text) {
     var cut = BACKUP_OUTPUT.matcher(text).replaceAll("$1" + Scrubber.REDACTED);
     return scrubber.scrub(cut).replace(Scrubber.REDACTED, placeholder());
   }
 
-  /// One of Skein's sentences without the withheld values, and without a probe's output.
+  /// Removes the withheld values and a probe's output from one of Skein's sentences.
   String sentence(String text) {
     return scrub(HEALTH_OUTPUT.matcher(text).replaceFirst("$1" + Scrubber.REDACTED));
   }
 
-  /// A copy for strangers' eyes.
+  /// Returns a redacted copy of the message.
   public Message apply(Message message) {
     var copy = message.newBuilderForType();
     message

@@ -28,7 +28,7 @@ import java.security.SecureRandom;
 import java.time.InstantSource;
 import java.util.function.Function;
 
-/// Makes and removes tokens, links and sessions. Only the leader can serve it. Thread-safe.
+/// Creates and removes tokens, links and sessions. Runs only on the leader. Thread-safe.
 public final class TokenService extends TokensGrpc.TokensImplBase {
   private final ClusterStore store;
   private final MutationExecutor mutations;
@@ -97,7 +97,7 @@ public final class TokenService extends TokensGrpc.TokensImplBase {
         });
   }
 
-  /// Adds what a client needs to find the managers and to recognise them.
+  /// Adds the data that a client needs to find the managers and to recognise them.
   private String withDirections(Credential credential)
       throws Rejection, StatusException, InterruptedException {
     if (!Lookup.cluster(store.state()).hasRouteAuthority()) {

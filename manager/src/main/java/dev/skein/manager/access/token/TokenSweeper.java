@@ -11,7 +11,7 @@ import java.time.InstantSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Removes the tokens that are of no more use. They grant nothing meanwhile.
+/// Removes obsolete tokens, which grant nothing even before their removal.
 public final class TokenSweeper extends LeaderThread {
   private static final Logger LOG = LoggerFactory.getLogger(TokenSweeper.class);
   private static final Duration PERIOD = Duration.ofSeconds(10);

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 final class AllowedFields {
   private static final String PACKAGE = "skein.v1.";
 
-  /// Each line has a message and fields of it. A pattern after `=` limits a field's values, or a
-  /// map's keys. [SpecRights] checks what the fields name.
+  /// Each line has a message and some of its fields. A pattern after `=` limits a field's values,
+  /// or a map's keys. [SpecRights] checks the objects that the fields name.
   static final Map<String, String> FIELDS =
       fields(
           """
@@ -102,7 +102,7 @@ final class AllowedFields {
     return Map.copyOf(fields);
   }
 
-  /// The first setting of a spec that is not allowed, in the user's words; null if there is none.
+  /// Returns the spec's first forbidden setting in the user's words, or null if there is none.
   static @Nullable String refused(Message spec) {
     if (!spec.getUnknownFields().asMap().isEmpty()) {
       return "fields that the leader does not know";

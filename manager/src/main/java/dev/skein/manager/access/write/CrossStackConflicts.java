@@ -25,8 +25,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Checks what a deployer's service takes anew against what other stacks have already: host names,
-/// names in networks, and images behind a login. What a stack has stays, whatever others do later.
+/// Checks the names that a deployer's service newly takes against those of other stacks: host
+/// names, names in networks, and images behind a login. A stack keeps the names that it has,
+/// whatever other stacks do later.
 final class CrossStackConflicts {
   private final Tenant tenant;
   private final List<Service> own = new ArrayList<>();
@@ -58,7 +59,7 @@ final class CrossStackConflicts {
     }
     var images = new ArrayList<>(SpecRights.images(spec));
     if (!after.getRegistryAuthsMap().equals(before.getRegistryAuthsMap())) {
-      // A failed update goes back to these, and keeps the new login.
+      // A failed update rolls back to the previous images, but keeps the new login.
       images.addAll(SpecRights.images(after.getPreviousSpec()));
     }
     for (var image : images) {
@@ -91,7 +92,7 @@ final class CrossStackConflicts {
     }
   }
 
-  /// What the service and its tasks answer to in a network, in lower case.
+  /// Returns the names of the service and its tasks in a network, in lower case.
   private static Set<String> names(ServiceSpec spec, String network) {
     var names = new HashSet<String>();
     for (var joined : spec.getTaskTemplate().getNetworksList()) {
@@ -108,7 +109,7 @@ final class CrossStackConflicts {
     return names;
   }
 
-  /// A task asks all its networks for a name, and those before the name servers of its node.
+  /// A task looks a name up in all its networks before it asks its node's name servers.
   private void checkNames(Set<String> names, String id, Denials denials) throws Rejection {
     var network = tenant.state().objects(Kinds.NETWORK).get(id);
     var asked =
@@ -136,7 +137,7 @@ final class CrossStackConflicts {
     }
   }
 
-  /// A node runs an image that it has without asking for a login.
+  /// A node runs an image that it already has without asking for a login.
   private void checkLogin(
       ImageName image,
       @Nullable RegistryAuth login,

@@ -7,11 +7,11 @@ import dev.skein.model.UserText;
 import dev.skein.proto.v1.ShareKind;
 import dev.skein.state.Tenant;
 
-/// The refusals for one object. Each says what would help.
+/// Builds the rejections for one object. Each rejection suggests a remedy.
 ///
 /// @param subject for example `service shop_web`
 record Denials(Tenant tenant, String subject) {
-  /// An error travels in a header, and may quote text that nothing has checked.
+  /// The length limit of an error, which is sent in a header and may quote unchecked text.
   private static final int CHARACTERS_MAX = 600;
 
   Rejection of(String reason) {
@@ -22,7 +22,7 @@ record Denials(Tenant tenant, String subject) {
             line.length() > CHARACTERS_MAX ? line.substring(0, CHARACTERS_MAX) : line));
   }
 
-  /// For what no share allows.
+  /// Returns the rejection of a setting that no share can allow.
   Rejection adminOnly(String setting) {
     return of("only an admin may set %s: ask an admin to deploy it".formatted(setting));
   }

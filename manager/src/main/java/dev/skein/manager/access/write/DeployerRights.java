@@ -43,13 +43,13 @@ public final class DeployerRights {
     this.after = after;
   }
 
-  /// Whether these rules hold for a principal that has the role for a request.
+  /// Whether these rules apply to a principal whose role suffices for a request.
   public static boolean limits(Principal principal) {
     return principal.getRole() == UserRole.USER_ROLE_DEPLOYER;
   }
 
-  /// Checks the changes to what stacks consist of, and to images. The mutations of other kinds say
-  /// themselves who may ask for them.
+  /// Checks the changes to stacks' objects and to images. Mutations of other kinds declare their
+  /// own required role.
   ///
   /// @param isGiven whether the deployer has sent a registry's login itself
   public void check(List<Change> changes, Predicate<RegistryAuth> isGiven) throws Rejection {
@@ -97,7 +97,7 @@ public final class DeployerRights {
     switch (is) {
       case Service service when !service.getPendingDelete() -> {
         if (old == null || !isSameApartFromScale((Service) was, service)) {
-          requirePlain((Service) was, "you may only scale, restart or remove it");
+          requireUnprivileged((Service) was, "you may only scale, restart or remove it");
           checkSpec(service.getSpec());
         }
         conflicts.check((Service) was, service, isGiven, denials);
@@ -167,13 +167,13 @@ public final class DeployerRights {
     checkName(kind, Stacks.owner(kind, object), name(object));
   }
 
-  /// Checks a spec as the deployer has sent it. One for a service that has more rights already may
-  /// repeat those, and is left to [#check].
+  /// Checks a spec as the deployer sent it. A spec for a service that already has more rights may
+  /// repeat those rights, and is left to [#check].
   public void checkAsked(ServiceSpec spec) throws Rejection {
     var running = before.serviceByName(spec.getName());
     if (running != null && tenant.hasStack(Stacks.owner(Kinds.SERVICE, running))) {
       try {
-        requirePlain(running, "");
+        requireUnprivileged(running, "");
       } catch (Rejection privileged) {
         return;
       }
@@ -195,7 +195,7 @@ public final class DeployerRights {
         && besideTasks(was.getSpec()).equals(besideTasks(is.getSpec()));
   }
 
-  /// The settings of the template and the endpoint whose change replaces no task.
+  /// Returns the settings of the template and the endpoint whose change replaces no task.
   private static List<?> besideTasks(ServiceSpec spec) {
     var task = spec.getTaskTemplate();
     var restart = task.getRestartPolicy();
@@ -220,11 +220,11 @@ public final class DeployerRights {
         .build();
   }
 
-  /// Refuses if the service, or a task that an update has yet to replace, has more than the
+  /// Refuses if the service, or a task that an update has yet to replace, has more rights than the
   /// deployer could give it.
   ///
   /// @param consequence for the user
-  public void requirePlain(Service service, String consequence) throws Rejection {
+  public void requireUnprivileged(Service service, String consequence) throws Rejection {
     var denials =
         new Denials(
             tenant,
@@ -265,7 +265,7 @@ public final class DeployerRights {
         denials);
   }
 
-  /// Who changes a file or a tag changes what its users run, now or after a rollback.
+  /// Changing a file or a tag changes what its users run, now or after a rollback.
   private void requireOnlyOwnUsers(Predicate<ServiceSpec> uses, Denials denials) throws Rejection {
     for (var service : before.services().values()) {
       var left = after.service(service.getId());
@@ -280,7 +280,7 @@ public final class DeployerRights {
                 .formatted(usesNow ? "uses it" : "would use it after a rollback"));
       }
       if (usesNow) {
-        requirePlain(service, "you can't change its " + denials.subject());
+        requireUnprivileged(service, "you can't change its " + denials.subject());
       }
       if (usedBefore) {
         requirePlainRollback(service, denials.subject());

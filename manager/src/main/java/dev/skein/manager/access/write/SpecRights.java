@@ -46,10 +46,10 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
   private static final String FOREIGN = "does not belong to your stacks";
   private static final int PORT_MIN = 1_024;
 
-  /// Nodes take the higher ports for their connections and their tasks.
+  /// The highest allowed port. Nodes use higher ports for their connections and their tasks.
   private static final int PORT_MAX = 32_767;
 
-  /// Docker's API, and the defaults of RPCs, Raft, the dashboard and transfers.
+  /// The ports of Docker's API, and the default ports of RPCs, Raft, the dashboard and transfers.
   private static final Set<Integer> RESERVED = Set.of(2375, 2376, 2377, 2378, 7080, 7946);
 
   /// Tasks that share namespaces reach each other's traffic, memory or files, so each of them has
@@ -99,7 +99,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
       var latest = state.byName(kind, file.name());
       checkFile(kind, file.name(), version != null ? version : latest);
       if (latest != null) {
-        // A rotation leads from any version to the next one.
+        // A rotation can move the service from any version to the next.
         checkFile(kind, file.name(), latest);
       }
     }
@@ -115,7 +115,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
         denials.requireShared(
             SHARE_KIND_VOLUME, mount.getSource(), "has no name of your stacks, STACK_NAME");
         if (spec.hasVolumeBackup()) {
-          // It would freeze or stop the volume's other users, and delete their snapshots.
+          // A backup would freeze or stop the volume's other users, and delete their snapshots.
           throw denials.adminOnly("backups of the shared volume " + mount.getSource());
         }
       }
@@ -154,7 +154,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
     if (!Set.of(Networks.BRIDGE, Networks.NONE).contains(id)
         && !tenant.hasStack(Stacks.owner(Kinds.NETWORK, network))
         && !tenant.isShared(SHARE_KIND_NETWORK, name)) {
-      // The beginning of an id must not reveal a name.
+      // An id prefix must not reveal a name.
       throw denials.unshared(SHARE_KIND_NETWORK, stored != null ? name : target, FOREIGN);
     }
   }
@@ -174,8 +174,8 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
     }
   }
 
-  /// The managers know volumes only by their names. A name that fits two stacks stays with the one
-  /// that mounts it, and no placeholder may complete the name of another stack.
+  /// The managers know volumes only by their names. A name that fits two stacks belongs to the
+  /// stack that mounts it, and no placeholder may complete the name of another stack.
   boolean isOwnVolume(String source) {
     var volume = VolumeName.of(spec, source);
     if (mayBeAnonymous(source, volume)) {
@@ -222,7 +222,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
     }
   }
 
-  /// Also the other stacks that may mount it under another spelling.
+  /// Returns the stacks that mount the volume, or may mount it under another spelling.
   private List<String> stacksMounting(String source, VolumeName volume) {
     var stacks = new ArrayList<String>();
     for (var service : tenant.state().services().values()) {
@@ -253,7 +253,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
     }
   }
 
-  /// The name without its tag and digest, as users write it.
+  /// Returns the image's name without its tag and digest, as users write it.
   static String repository(ImageName name) {
     return new ImageName(name.host(), name.repository(), "", "").familiar();
   }
@@ -280,7 +280,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
   private boolean isOfNodes(int port) {
     var routing = ClusterRoutes.config(state);
     var vxlan = NetworkCatalog.dataPathPort(state);
-    // WireGuard has the port after VXLAN's.
+    // WireGuard uses the port after VXLAN's.
     return RESERVED.contains(port)
         || List.of(Routes.httpPort(routing), Routes.httpsPort(routing), vxlan, vxlan + 1)
             .contains(port)

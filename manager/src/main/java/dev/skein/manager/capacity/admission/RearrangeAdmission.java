@@ -57,7 +57,7 @@ public final class RearrangeAdmission {
     }
   }
 
-  /// Carries out a plan by usage: as many of its nodes as one rearrangement has room for.
+  /// Carries out a plan by usage, for as many of its nodes as fit into one rearrangement.
   ///
   /// @param id id of the new rearrangement
   public record ByUsage(Consolidation plan, int maxMoves, String id, Instant now)
@@ -154,7 +154,7 @@ public final class RearrangeAdmission {
     return ReservationPacking.plan(state, request.getMoveVolumes());
   }
 
-  /// The moves of rearrangement `id`; none if a newer one has replaced it.
+  /// Returns the moves of rearrangement `id`, or none if a newer rearrangement has replaced it.
   public static RearrangeResponse answer(ClusterState state, String id) {
     var cluster = state.cluster();
     var rearrangement = cluster == null ? null : cluster.getRearrangement();

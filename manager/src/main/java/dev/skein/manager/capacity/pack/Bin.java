@@ -15,9 +15,9 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// A node with what the plan has put on it so far.
+/// A node with the units that the plan has placed on it so far.
 final class Bin {
-  /// The share of a node that counts as all of it, with room for rounding errors.
+  /// The share at which a node is full, with room for rounding errors.
   static final double FULL = 1 + 1e-9;
 
   final Node node;
@@ -28,25 +28,25 @@ final class Bin {
   final @Nullable VolumeInventory disk;
   final Set<PlacementUnit> items = new LinkedHashSet<>();
 
-  /// The items that bring volumes.
+  /// The units that bring volumes.
   final Set<PlacementUnit> incoming = new HashSet<>();
 
-  /// The names of the volumes that it has.
+  /// The names of the node's volumes.
   final Set<String> volumes = new HashSet<>();
 
   /// The volumes that no replica would take along.
   final Set<String> leftVolumes = new TreeSet<>();
 
-  /// Whether it may get replicas.
+  /// Whether the node may get replicas.
   boolean isOpen;
 
-  /// Whether moves come to it only if they fit nowhere else.
+  /// Whether replicas move to the node only if they fit nowhere else.
   boolean isHeldBack;
 
-  /// Whether it gives up replicas because it is overloaded.
+  /// Whether the node gives up replicas because it is overloaded.
   boolean isRelieved;
 
-  /// Why it stays, however much room the others have.
+  /// The reason why the node must stay, however much room the other nodes have.
   @Nullable String keeper;
 
   Bin(Node node, LoadProfile own, @Nullable VolumeInventory disk) {
@@ -64,7 +64,7 @@ final class Bin {
 
   /// Adds an item that runs here before any move.
   void settle(PlacementUnit item) {
-    item.site = this;
+    item.bin = this;
     items.add(item);
     load.add(item.load, 1);
   }
@@ -73,7 +73,7 @@ final class Bin {
     return NodeStates.isReady(node);
   }
 
-  /// Whether its tasks stay unless the plan moves them.
+  /// Whether the node's tasks stay unless the plan moves them.
   boolean isUp() {
     return isReady() && !Requirements.isDrained(node);
   }
@@ -90,7 +90,7 @@ final class Bin {
     return items.stream().mapToInt(item -> item.home == null ? 0 : item.tasks.size()).sum();
   }
 
-  /// The first reason counts.
+  /// Marks the node as one that must stay. The first reason counts.
   void keep(String reason) {
     keeper = keeper == null ? reason : keeper;
   }
@@ -108,7 +108,7 @@ final class Bin {
     return share(more, cpu) > share(more, memory) ? cpu : memory;
   }
 
-  /// The share at the peaks of the two loads: at most that at the [#worst] position.
+  /// Returns the share at the peaks of the two loads, which is at most the share at [#worst].
   double estimate(LoadProfile more) {
     var cpu = higherSum(more, load.cpuPeak(), more.cpuPeak()) / cpus;
     var memory = higherSum(more, load.memoryPeak(), more.memoryPeak()) / memoryBytes;
@@ -121,7 +121,7 @@ final class Bin {
     return a > b ? a : b;
   }
 
-  /// For example `0.40 CPUs at Monday 14:00 UTC`.
+  /// Describes the node's shortage, for example `0.40 CPUs at Monday 14:00 UTC`.
   String lack(LoadProfile more, MeasuredDemand demand) {
     var position = worst(more);
     var excess = share(more, position) - 1;

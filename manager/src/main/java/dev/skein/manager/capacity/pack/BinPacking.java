@@ -21,16 +21,16 @@ abstract sealed class BinPacking permits ReservationPacking, UsagePacking {
   final TrialPlacement board;
 
   /// Of two nodes with the same score, the first gets the item.
-  final List<Bin> sites;
+  final List<Bin> bins;
 
   private final List<Step> journal = new ArrayList<>();
 
   private record Step(PlacementUnit item, @Nullable Bin from, List<Task> held) {}
 
-  BinPacking(ClusterState state, List<Bin> sites) {
+  BinPacking(ClusterState state, List<Bin> bins) {
     this.state = state;
     this.board = new TrialPlacement(state);
-    this.sites = sites;
+    this.bins = bins;
   }
 
   /// Returns the items in the order in which they are placed.
@@ -59,17 +59,17 @@ abstract sealed class BinPacking permits ReservationPacking, UsagePacking {
   boolean place(PlacementUnit item, boolean isMove) {
     var bin = choose(item, isMove);
     if (bin != null) {
-      journal.add(new Step(item, item.site, item.held));
+      journal.add(new Step(item, item.bin, item.held));
       put(item, bin, null);
     }
     return bin != null;
   }
 
   @Nullable Bin choose(PlacementUnit item, boolean isMove) {
-    var scores = new double[sites.size()];
+    var scores = new double[bins.size()];
     for (var i = 0; i < scores.length; i++) {
-      var bin = sites.get(i);
-      scores[i] = bin.isOpen && bin != item.site ? score(item, bin, isMove) : NEVER;
+      var bin = bins.get(i);
+      scores[i] = bin.isOpen && bin != item.bin ? score(item, bin, isMove) : NEVER;
     }
     while (true) {
       var best = 0;
@@ -79,7 +79,7 @@ abstract sealed class BinPacking permits ReservationPacking, UsagePacking {
       if (scores[best] == NEVER) {
         return null;
       }
-      var bin = sites.get(best);
+      var bin = bins.get(best);
       if (accepts(item, bin, isMove)) {
         return bin;
       }
@@ -101,13 +101,13 @@ abstract sealed class BinPacking permits ReservationPacking, UsagePacking {
 
   /// @param held the tasks as they were on that node; null to assign them anew
   void put(PlacementUnit item, @Nullable Bin to, @Nullable List<Task> held) {
-    var from = item.site;
+    var from = item.bin;
     if (from != null) {
       giveBack(item, from, item.held);
       count(item, from, -1);
       from.items.remove(item);
     }
-    item.site = to;
+    item.bin = to;
     if (to != null) {
       item.held = take(item, to, held);
       count(item, to, 1);
@@ -136,7 +136,7 @@ abstract sealed class BinPacking permits ReservationPacking, UsagePacking {
   }
 
   List<Bin> others(PlacementUnit item) {
-    return sites.stream().filter(bin -> bin.isOpen && bin != item.site).toList();
+    return bins.stream().filter(bin -> bin.isOpen && bin != item.bin).toList();
   }
 
   static String some(List<String> names) {

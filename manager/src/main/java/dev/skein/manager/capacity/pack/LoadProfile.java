@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /// first, and then those of memory.
 final class LoadProfile {
   final double[] values;
-  // The positions of the highest values; -1 until they are needed.
+  // The positions of the highest values, or -1 until they are needed.
   private int cpuPeak = -1;
   private int memoryPeak = -1;
 
@@ -16,7 +16,7 @@ final class LoadProfile {
     values = new double[2 * steps];
   }
 
-  /// A multiple of the profile, raised to the floors.
+  /// Returns a multiple of the profile, raised to the given minimums.
   static LoadProfile of(
       int steps,
       MeasuredDemand.@Nullable Profile profile,
@@ -77,7 +77,7 @@ final class LoadProfile {
   }
 
   Amounts peak() {
-    // Adding and taking away leaves rounding errors.
+    // Adding and subtracting leaves rounding errors.
     return Amounts.newBuilder()
         .setCpus(Math.round(values[cpuPeak()] * 1e6) / 1e6)
         .setMemoryBytes((double) Math.round(values[memoryPeak()]))

@@ -3,10 +3,10 @@ package dev.skein.manager.capacity.pack;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
-/// What a node takes, according to its labels `watts` and `cost`; 0 if they don't say.
+/// A node's running costs, from its labels `watts` and `cost`. A missing label counts as 0.
 
 record NodeCost(double watts, double cost) {
-  // No comma: "1,200" means 1200 to some and 1.2 to others.
+  // A number has no comma, because "1,200" means 1200 to some and 1.2 to others.
   private static final String NUMBER = "\\s*(\\d{1,12}(?:\\.\\d{0,12})?|\\.\\d{1,12})\\s*";
   private static final Pattern WATTS = Pattern.compile(NUMBER + "(?i:w|watts?)?\\s*");
   private static final Pattern COST = Pattern.compile(NUMBER);

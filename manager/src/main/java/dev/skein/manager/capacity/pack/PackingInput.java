@@ -39,15 +39,15 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Turns a state and its demand into sites and items, as they are before any move.
+/// Turns a state and its demand into bins and placement units, as they are before any move.
 final class PackingInput {
-  /// Most replicas of one service that get room although they do not run.
+  /// The maximum number of a service's replicas that get room although they do not run.
   private static final int EXPECTED_MAX = 1_000;
 
-  /// By node id.
-  final Map<String, Bin> sites = new LinkedHashMap<>();
+  /// The bins by node id.
+  final Map<String, Bin> bins = new LinkedHashMap<>();
 
-  /// What needs room but does not run. Those that volumes tie to a node have a site.
+  /// The units that need room but do not run. Those that volumes tie to a node have a bin.
   final List<PlacementUnit> expected = new ArrayList<>();
 
   private final ClusterState state;
@@ -55,7 +55,7 @@ final class PackingInput {
   private final ConsolidationQuery query;
   private final double factor;
   private final Consumer<String> warnings;
-  // The running replicas by task id, until they are on their sites.
+  // The running replicas by task id, until they are in their bins.
   private final Map<String, PlacementUnit> replicas = new LinkedHashMap<>();
 
   PackingInput(
@@ -71,11 +71,11 @@ final class PackingInput {
     this.warnings = warnings;
     state.nodes().values().stream()
         .sorted(Comparator.comparing(NodeNames::of).thenComparing(Node::getId))
-        .forEach(node -> sites.put(node.getId(), site(node, disks.get(node.getId()))));
+        .forEach(node -> bins.put(node.getId(), site(node, disks.get(node.getId()))));
     state.services().values().stream().filter(each -> !each.getPendingDelete()).forEach(this::add);
-    sites.values().forEach(this::addVolumes);
+    bins.values().forEach(this::addVolumes);
     for (var job : VolumeJobs.unfinished(state)) {
-      var target = sites.get(job.getTargetNodeId());
+      var target = bins.get(job.getTargetNodeId());
       if (target != null) {
         target.keep(VolumeJobs.describe(state, job) + " has not ended");
       }
@@ -102,7 +102,7 @@ final class PackingInput {
     var load = load(service, wanted);
     var running = new TreeSet<Integer>();
     for (var task : state.tasksOfService(service.getId())) {
-      var bin = sites.get(task.getNodeId());
+      var bin = bins.get(task.getNodeId());
       if (bin == null || !bin.isUp() || !TaskStates.isPlaced(task)) {
         continue;
       }
@@ -123,8 +123,8 @@ final class PackingInput {
     var homes = asked.homes(state, service.getId());
     homes.forEach(
         (slot, home) -> {
-          var bin = sites.get(home.node().getId());
-          // Unless the replica was scaled away, and others remain.
+          var bin = bins.get(home.node().getId());
+          // A replica's data keeps the node, unless the replica was scaled away and others remain.
           if (bin != null && !running.contains(slot) && (slot <= wanted || running.isEmpty())) {
             bin.keep("%s.%d has its volume data on this node".formatted(name, slot));
           }
@@ -158,7 +158,7 @@ final class PackingInput {
     return Math.clamp(wanted, spec.hasAutoscale() ? 1 : 0, Integer.MAX_VALUE);
   }
 
-  /// The load of one task. Reservations are taken to include a margin.
+  /// Returns the load of one task. Reservations are assumed to include a margin.
   private LoadProfile load(Service service, int wanted) {
     var floor = isMeasured(service) ? Resources.getDefaultInstance() : reserved(service);
     var isShared = service.getSpec().hasAutoscale() && wanted > 0;
@@ -219,16 +219,16 @@ final class PackingInput {
             load,
             null);
 
-    var bin = home == null ? null : sites.get(home.node().getId());
+    var bin = home == null ? null : bins.get(home.node().getId());
     if (bin != null) {
       item.obstacle = item.name + " has its volume data on this node";
 
-      item.site = bin.isUp() ? bin : null;
+      item.bin = bin.isUp() ? bin : null;
     }
     expected.add(item);
   }
 
-  /// Makes one item of the replicas that volumes tie together.
+  /// Makes one unit of the replicas that volumes tie together.
   private void addVolumes(Bin bin) {
     var stored = new TreeMap<String, StoredVolume>();
     if (bin.disk != null) {

@@ -9,10 +9,10 @@ import org.jspecify.annotations.Nullable;
 
 /// Decides which nodes are relieved and which are emptied.
 final class PackingSearch {
-  /// In the order in which their replicas leave.
+  /// The emptied nodes, in the order in which their replicas leave.
   final List<Bin> emptied = new ArrayList<>();
 
-  /// Why each node that was tried stays.
+  /// The reason why each node that was tried must stay.
   final Map<Bin, String> reasons = new HashMap<>();
 
   private final BinPacking packing;
@@ -48,7 +48,7 @@ final class PackingSearch {
     return true;
   }
 
-  /// Empties as many of the nodes as it can, preferring the first.
+  /// Empties as many of the nodes as possible, preferring the first.
   void empty(List<Bin> candidates) {
     if (!packing.keepsSpareRoom()) {
       emptyEach(candidates);
@@ -72,26 +72,25 @@ final class PackingSearch {
     }
   }
 
-  /// Trying every loss is what takes time, so many nodes are emptied before it.
-  private void emptyHalves(List<Bin> sites) {
-    var obstacle = sites.isEmpty() ? null : emptyAll(sites);
-    if (obstacle != null && sites.size() == 1) {
-      reasons.put(sites.getFirst(), obstacle);
+  /// Simulating every node's loss is the slow part, so many nodes are emptied before each check.
+  private void emptyHalves(List<Bin> bins) {
+    var obstacle = bins.isEmpty() ? null : emptyAll(bins);
+    if (obstacle != null && bins.size() == 1) {
+      reasons.put(bins.getFirst(), obstacle);
     } else if (obstacle != null) {
-      emptyHalves(sites.subList(0, sites.size() / 2));
-      emptyHalves(sites.subList(sites.size() / 2, sites.size()));
+      emptyHalves(bins.subList(0, bins.size() / 2));
+      emptyHalves(bins.subList(bins.size() / 2, bins.size()));
     }
   }
 
   /// Empties all of the nodes, or changes nothing and says why.
-  private @Nullable String emptyAll(List<Bin> sites) {
+  private @Nullable String emptyAll(List<Bin> bins) {
     var mark = packing.mark();
-    var open = sites.stream().filter(bin -> bin.isOpen).toList();
+    var open = bins.stream().filter(bin -> bin.isOpen).toList();
     open.forEach(bin -> bin.isOpen = false);
-    var obstacle =
-        placeAll(packing.largestFirst(sites.stream().flatMap(bin -> bin.items.stream())));
+    var obstacle = placeAll(packing.largestFirst(bins.stream().flatMap(bin -> bin.items.stream())));
     if (obstacle == null) {
-      emptied.addAll(sites);
+      emptied.addAll(bins);
     } else {
       packing.undo(mark);
       open.forEach(bin -> bin.isOpen = true);

@@ -5,34 +5,34 @@ import dev.skein.proto.v1.Task;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What is placed as one: a replica, or the replicas that share volumes.
+/// A unit of placement: a replica, or the replicas that share volumes.
 final class PlacementUnit {
   final String name;
   final List<Task> tasks;
   final LoadProfile load;
 
-  /// Where it runs. Null for what only needs room: a replica that waits or that autoscaling will
-  /// add, or a run of a job.
+  /// The bin where the unit runs. Null if the unit only needs room: a replica that waits or that
+  /// autoscaling will add, or a run of a job.
   final @Nullable Bin home;
 
-  /// Where the plan has it, and its tasks with the generic resources that they would hold there.
-  @Nullable Bin site;
+  /// The unit's planned bin, and its tasks with the generic resources that they would hold there.
+  @Nullable Bin bin;
 
   List<Task> held;
 
-  /// The volumes that move with it, and their size as far as it is known.
+  /// The volumes that move with the unit, and their size as far as it is known.
   @Nullable VolumeGroup group;
 
   long bytes;
   boolean isSizeKnown = true;
 
-  /// Whether it is one virtual machine that can migrate. It goes only to nodes that suit it.
+  /// Whether the unit is one VM that can migrate. Such a VM goes only to compatible nodes.
   boolean isLive;
 
-  /// Why a rearrangement can't move it.
+  /// The reason why a rearrangement can't move the unit.
   @Nullable String obstacle;
 
-  /// Whether its rules allow it no other node even today, so that it needs no spare room.
+  /// Whether the unit's rules allow no other node even today, so that it needs no spare room.
   boolean isBound;
 
   PlacementUnit(String name, List<Task> tasks, LoadProfile load, @Nullable Bin home) {

@@ -25,7 +25,7 @@ final class ReplicaSpread {
     }
   }
 
-  /// Why so many replicas may not go from one node to the other; null if they may.
+  /// Returns why so many replicas may not move between the nodes, or null if they may.
   @Nullable String objection(Bin from, Bin to, int replicas) {
     if (nodes.leavesOneNode(from.id(), to.id(), replicas)) {
       return "its service would run on one node only";

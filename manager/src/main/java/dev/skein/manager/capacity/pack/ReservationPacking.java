@@ -41,8 +41,8 @@ public final class ReservationPacking extends BinPacking {
   private ReservationPacking(ClusterState state, boolean moveVolumes) {
     super(state, new ArrayList<>());
     this.tied = new TiedReplicas(state, moveVolumes);
-    MovableTasks.usableNodes(state).forEach(node -> sites.add(site(node)));
-    sites.sort(Comparator.comparing(Bin::id).reversed());
+    MovableTasks.usableNodes(state).forEach(node -> bins.add(site(node)));
+    bins.sort(Comparator.comparing(Bin::id).reversed());
     state.tasks().values().stream()
         .filter(TaskStates::isPlaced)
         .forEach(task -> count(task, task.getNodeId(), 1));
@@ -55,7 +55,7 @@ public final class ReservationPacking extends BinPacking {
   }
 
   private RearrangeResponse plan() {
-    var candidates = new ArrayList<>(sites);
+    var candidates = new ArrayList<>(bins);
     candidates.sort(
         Comparator.comparingDouble(this::load)
             .thenComparingInt(bin -> board.tasks(bin.id()))
@@ -149,7 +149,7 @@ public final class ReservationPacking extends BinPacking {
   @Override
   @Nullable String confirm(List<PlacementUnit> moved) {
     for (var item : moved) {
-      var to = Objects.requireNonNull(item.site);
+      var to = Objects.requireNonNull(item.bin);
       to.keeper = "others are packed onto it";
       plan.addMoves(tied.move(item.task(), to.id()));
     }

@@ -10,16 +10,16 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.StringJoiner;
 
-/// Says what switching an emptied node off would take away.
+/// Describes what would be lost by switching off an emptied node.
 ///
 /// @param off all nodes that the plan lets be switched off
 record ShutdownWarnings(ClusterState state, MeasuredDemand demand, Set<Bin> off) {
-  /// A load without tasks that is more than an idle machine with a daemon has.
+  /// A node's own load, without tasks, above which it is more than an idle host with a daemon.
   private static final double OWN_CPUS = 0.5;
 
   private static final double OWN_BYTES = 2L << 30;
 
-  /// Empty if nothing is known of.
+  /// Returns the warnings for a node, or an empty string if there are none.
   String on(Bin bin) {
     var notes = new StringJoiner("; ");
     if (!bin.leftVolumes.isEmpty()) {

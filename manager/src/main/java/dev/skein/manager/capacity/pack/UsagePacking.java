@@ -34,18 +34,18 @@ final class UsagePacking extends BinPacking {
   // The nodes whose loss was last found unbearable come first.
   private final List<Bin> losses;
 
-  /// @param sites with the items that run on them
-  UsagePacking(ClusterState state, MeasuredDemand demand, List<Bin> sites) {
-    super(state, sites);
+  /// @param bins with the items that run on them
+  UsagePacking(ClusterState state, MeasuredDemand demand, List<Bin> bins) {
+    super(state, bins);
     this.targets = new VolumeTargets(state);
     this.demand = demand;
-    this.losses = new ArrayList<>(sites);
-    var cpus = sites.stream().mapToDouble(bin -> bin.cpus).sum();
-    var memory = sites.stream().mapToDouble(bin -> bin.memoryBytes).sum();
+    this.losses = new ArrayList<>(bins);
+    var cpus = bins.stream().mapToDouble(bin -> bin.cpus).sum();
+    var memory = bins.stream().mapToDouble(bin -> bin.memoryBytes).sum();
     this.largestFirst =
         Comparator.<PlacementUnit>comparingDouble(item -> -item.load.share(cpus, memory))
             .thenComparing(item -> item.name);
-    sites.forEach(bin -> bin.items.forEach(item -> count(item, bin, 1)));
+    bins.forEach(bin -> bin.items.forEach(item -> count(item, bin, 1)));
   }
 
   @Override
@@ -78,11 +78,11 @@ final class UsagePacking extends BinPacking {
 
   /// Gives room to an item that does not run: on its site if it has one.
   boolean expect(PlacementUnit item) {
-    var tie = item.site;
+    var tie = item.bin;
     if (tie == null) {
       return place(item, false);
     }
-    item.site = null;
+    item.bin = null;
     put(item, tie, null);
     return true;
   }
@@ -137,7 +137,7 @@ final class UsagePacking extends BinPacking {
   }
 
   private @Nullable String objection(PlacementUnit item, Bin to) {
-    if (item.home == null || item.site == null) {
+    if (item.home == null || item.bin == null) {
       return null;
     }
     // Otherwise the order of the moves would matter among them.
@@ -147,7 +147,7 @@ final class UsagePacking extends BinPacking {
     for (var task : item.tasks) {
       var replicas =
           item.tasks.stream().filter(each -> each.getServiceId().equals(task.getServiceId()));
-      var objection = spread(task).objection(item.site, to, (int) replicas.count());
+      var objection = spread(task).objection(item.bin, to, (int) replicas.count());
       if (objection != null) {
         return objection;
       }

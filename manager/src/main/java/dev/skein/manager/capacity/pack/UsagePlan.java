@@ -51,14 +51,14 @@ public final class UsagePlan {
   private final MeasuredDemand demand;
   private final Consolidation.Builder plan = Consolidation.newBuilder();
   private final PackingInput input;
-  private final List<Bin> sites;
+  private final List<Bin> bins;
   private final List<Bin> gone;
   private final UsagePacking packing;
   private final PackingSearch search;
 
   private final Map<Bin, NodeCost> prices = new HashMap<>();
 
-  /// The plan, without an id and an index.
+  /// Returns the plan, without an id and an index.
   ///
   /// @param disks by node id; without the nodes that did not answer
   /// @param query with node ids in `without`
@@ -83,29 +83,28 @@ public final class UsagePlan {
     this.state = state;
     this.demand = demand;
     this.input = new PackingInput(state, demand, disks, query, plan::addWarnings);
-    this.sites = List.copyOf(input.sites.values());
-    this.gone = sites.stream().filter(bin -> query.getWithoutList().contains(bin.id())).toList();
-    this.packing = new UsagePacking(state, demand, sites);
+    this.bins = List.copyOf(input.bins.values());
+    this.gone = bins.stream().filter(bin -> query.getWithoutList().contains(bin.id())).toList();
+    this.packing = new UsagePacking(state, demand, bins);
     this.search = new PackingSearch(packing);
 
-    sites.forEach(bin -> prices.put(bin, NodeCost.of(bin, plan::addWarnings)));
+    bins.forEach(bin -> prices.put(bin, NodeCost.of(bin, plan::addWarnings)));
   }
 
-  /// An even plan loads the nodes alike. A tight one empties small nodes first, and gathers the
+  /// An even plan loads the nodes alike. A tight plan empties small nodes first, and gathers the
   /// spare room on a few nodes, since a large replica has no use for a little room on each.
   private Consolidation plan(boolean isTight) {
     var refused = new HashSet<String>();
     for (var item : packing.largestFirst(input.expected.stream())) {
       if (!packing.expect(item) && refused.add(item.name)) {
-        // Measured load that has no room is a problem; a replica that waits today is not the
-        // plan's.
+        // Measured load without room is the plan's problem, but a replica that waits today is not.
         var service = Objects.requireNonNull(state.service(item.task().getServiceId()));
         Consumer<String> say =
             service.getSpec().hasAutoscale() ? plan::addProblems : plan::addWarnings;
         say.accept(packing.misfit(item, false));
       }
     }
-    for (var bin : sites) {
+    for (var bin : bins) {
       plan.addNodesBuilder()
           .setId(bin.id())
           .setName(bin.name)
@@ -119,7 +118,7 @@ public final class UsagePlan {
     }
     gone.forEach(this::doWithout);
     checkQuorum();
-    sites.stream().filter(bin -> !gone.contains(bin)).forEach(this::relieve);
+    bins.stream().filter(bin -> !gone.contains(bin)).forEach(this::relieve);
     var hindrance = "nothing is emptied while the plan has problems";
     if (plan.getProblemsCount() == 0) {
       var loss = packing.unbearableLoss(true);
@@ -160,7 +159,7 @@ public final class UsagePlan {
   }
 
   private void checkQuorum() {
-    var managers = sites.stream().filter(Bin::isManager).toList();
+    var managers = bins.stream().filter(Bin::isManager).toList();
     var left = managers.stream().filter(bin -> bin.isReady() && !gone.contains(bin)).count();
     if (gone.stream().anyMatch(Bin::isManager)) {
       var text = "%d of %d managers would be left".formatted(left, managers.size());
@@ -173,7 +172,7 @@ public final class UsagePlan {
   }
 
   private void relieve(Bin bin) {
-    // A machine that is too small for its own programs is not the plan's problem.
+    // A host that is too small for its own programs is not the plan's problem.
     if (!search.relieve(bin) && !bin.items.isEmpty()) {
       var item = packing.largestFirst(bin.items.stream()).getFirst();
       var problem =
@@ -186,7 +185,7 @@ public final class UsagePlan {
     }
   }
 
-  /// Why the node is not one to switch off, whatever its replicas need; null if it is.
+  /// Returns why the node can't be switched off, whatever its replicas need, or null if it can.
   private @Nullable String standing(Bin bin, int replicas) {
     if (!bin.isReady()) {
       return "it is not ready";
@@ -209,28 +208,28 @@ public final class UsagePlan {
             .formatted(Networks.shortId(containers.getFirst().getContainerId()));
   }
 
-  /// A node's amount of the resource that the cluster has least to spare of.
+  /// Returns a node's amount of the resource that is scarcest in the cluster.
   private ToDoubleFunction<Bin> scarcerResource() {
     var total = new LoadProfile(demand.steps());
-    var open = sites.stream().filter(bin -> bin.isOpen).toList();
+    var open = bins.stream().filter(bin -> bin.isOpen).toList();
     open.forEach(bin -> total.add(bin.load, 1));
     var isCpuScarcer =
         total.peak().getCpus() / open.stream().mapToDouble(bin -> bin.cpus).sum()
             > total.peak().getMemoryBytes()
                 / open.stream().mapToDouble(bin -> bin.memoryBytes).sum();
-    // To two digits: machines of one type differ a little in their memory.
+    // Round to two digits, because hosts of one type differ a little in their memory.
     return bin ->
         BigDecimal.valueOf(isCpuScarcer ? bin.cpus : bin.memoryBytes)
             .round(new MathContext(2))
             .doubleValue();
   }
 
-  /// The dearest for their size first, and at last those with the least to move.
+  /// Orders the nodes to empty: the costliest for their size first. The amount to move breaks ties.
   private List<Bin> candidates(boolean smallFirst) {
     var size = scarcerResource();
-    return IntStream.range(0, sites.size())
-        .filter(i -> standing(sites.get(i), plan.getNodes(i).getReplicasBefore()) == null)
-        .mapToObj(sites::get)
+    return IntStream.range(0, bins.size())
+        .filter(i -> standing(bins.get(i), plan.getNodes(i).getReplicasBefore()) == null)
+        .mapToObj(bins::get)
         .filter(bin -> bin.keeper == null && !gone.contains(bin))
         .sorted(
             Comparator.<Bin>comparingDouble(bin -> -price(bin).cost() / size.applyAsDouble(bin))
@@ -247,8 +246,8 @@ public final class UsagePlan {
 
   private Consolidation result(String hindrance) {
     var off = new LinkedHashSet<Bin>();
-    for (var i = 0; i < sites.size(); i++) {
-      var bin = sites.get(i);
+    for (var i = 0; i < bins.size(); i++) {
+      var bin = bins.get(i);
       var node = plan.getNodesBuilder(i);
       var reason = standing(bin, node.getReplicasBefore());
       reason = reason == null ? bin.keeper : reason;
@@ -263,11 +262,11 @@ public final class UsagePlan {
       node.setAfter(off.contains(bin) ? Amounts.getDefaultInstance() : bin.load.peak());
     }
     var leftovers = new ShutdownWarnings(state, demand, off);
-    off.forEach(bin -> plan.getNodesBuilder(sites.indexOf(bin)).setReason(leftovers.on(bin)));
+    off.forEach(bin -> plan.getNodesBuilder(bins.indexOf(bin)).setReason(leftovers.on(bin)));
     var moved =
         packing.largestFirst(
-            sites.stream().flatMap(bin -> bin.items.stream().filter(item -> item.home != bin)));
-    var relieved = sites.stream().filter(bin -> bin.isRelieved && !off.contains(bin));
+            bins.stream().flatMap(bin -> bin.items.stream().filter(item -> item.home != bin)));
+    var relieved = bins.stream().filter(bin -> bin.isRelieved && !off.contains(bin));
     for (var from :
         Stream.concat(relieved, Stream.concat(gone.stream(), search.emptied.stream())).toList()) {
       moved.stream().filter(item -> item.home == from).forEach(item -> addMoves(item, from));
@@ -276,7 +275,7 @@ public final class UsagePlan {
   }
 
   private void addMoves(PlacementUnit item, Bin from) {
-    var to = Objects.requireNonNull(item.site);
+    var to = Objects.requireNonNull(item.bin);
     for (var task : item.tasks) {
       var move = MovableTasks.move(state, task, to.id()).toBuilder();
       if (item.group != null) {

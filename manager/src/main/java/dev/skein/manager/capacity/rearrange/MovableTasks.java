@@ -38,7 +38,7 @@ public final class MovableTasks {
         && SharedNamespaces.owners(service.getSpec()).isEmpty();
   }
 
-  /// Whether a task on another node may take over from this one now.
+  /// Whether a task on another node may take over from this task now.
   public static boolean isMovable(Task task, ClusterState state) {
     if (!DisruptionBudget.isAvailable(task, state)
         || task.getSlot() == 0
@@ -65,7 +65,7 @@ public final class MovableTasks {
     return Math.max(0, Defaults.replicas(service.getSpec()) - running.size());
   }
 
-  /// The task's move, which is live if it can be.
+  /// Returns the task's move, which is a live migration if possible.
   public static Move move(ClusterState state, Task task, String toNodeId) {
     var target = Objects.requireNonNull(state.node(toNodeId));
     return Move.newBuilder()
@@ -78,7 +78,7 @@ public final class MovableTasks {
         .build();
   }
 
-  /// Says which virtual machines the moves restart, and why.
+  /// Says which VMs the moves restart, and why.
   public static List<String> warnings(ClusterState state, List<Move> moves) {
     var warnings = new ArrayList<String>();
     for (var move : moves) {
@@ -95,7 +95,7 @@ public final class MovableTasks {
     return warnings;
   }
 
-  /// The task that starts on another node, and then takes over from this one.
+  /// Returns the task that starts on another node, and then takes over from this task.
   public static Task.Builder successor(
       TaskFactory tasks, Service service, Task task, String toNodeId, Instant now) {
     return tasks

@@ -24,11 +24,11 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Carries out the cluster's rearrangement: a limited number of moves at once, in order. Each
+/// Carries out the cluster's rearrangement: a limited number of moves at once, in order. Each move
 /// starts a replacement on the other node first, whatever the service's update order is; the
 /// restart planner stops the old task once the new one runs. A move that has become pointless is
-/// skipped. One that fails ends the rearrangement; its old task has kept running. A replica
-/// with volumes is moved by a job, which stops it first. A virtual machine migrates if it can.
+/// skipped. A move that fails ends the rearrangement; its old task has kept running. A replica with
+/// volumes is moved by a job, which stops it first. A VM migrates if it can.
 ///
 /// If the cluster is configured so, a rebalance begins automatically when a node has joined or
 /// returned.
@@ -49,9 +49,9 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
-    var lineages = dirty.lineages(state);
+    var histories = dirty.histories(state);
     for (var slot : dirty.slots()) {
-      round.lookAtMove(slot, lineages.of(slot));
+      round.lookAtMove(slot, histories.of(slot));
     }
     var cluster = state.cluster();
     if (cluster != null && Rearrangements.isMoving(cluster)) {
@@ -81,15 +81,15 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
     // ---- One move
 
     /// Gives up a move that can no longer succeed, or not in time.
-    void lookAtMove(Slot slot, SlotHistory lineage) {
-      var filling = lineage.filling();
+    void lookAtMove(Slot slot, SlotHistory history) {
+      var filling = history.filling();
       var last = filling.isEmpty() ? null : filling.getLast();
       if (last == null || last.getMovedFrom().isEmpty() || TaskStates.isRunning(last)) {
         return;
       }
       if (filling.stream()
           .noneMatch(task -> task.getId().equals(last.getMovedFrom()) && isWell(task))) {
-        // The old task is gone. A new one may go to any node, not just to this one's.
+        // The old task is gone, so a new task may go to any node, not just to the move's target.
         if (SlotHistory.wasNeverAssigned(last)) {
           plan.desire(last, TaskState.TASK_STATE_SHUTDOWN);
         }

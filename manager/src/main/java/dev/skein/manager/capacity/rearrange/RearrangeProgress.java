@@ -32,7 +32,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// A rearrangement's progress, derived from the tasks and the jobs on volumes. It begins the moves
+/// A rearrangement's progress, derived from the tasks and the volume jobs. Also begins the moves
 /// that are due. Lives for one round.
 final class RearrangeProgress {
   /// The first move that can't begin.
@@ -75,7 +75,7 @@ final class RearrangeProgress {
     this.lastProgress = Times.instant(rearrangement.getStartedAt());
   }
 
-  /// Looks at all moves, and returns why the rearrangement must end, or null.
+  /// Examines all moves, and returns why the rearrangement must end, or null.
   ///
   /// @param failed the reasons of failed moves, by the id of the task that was to be moved
   @Nullable String read(Map<String, String> failed) {
@@ -135,7 +135,7 @@ final class RearrangeProgress {
       underWay.add(job.getId());
       return null;
     }
-    // The next replica stops only when this one has shown that it works with its new copy.
+    // The next replica stops only when this replica has shown that it works with its new copy.
     var filling = SlotHistory.of(state, slot(move)).filling();
     if (filling.isEmpty()
         || state.tasksOfSlot(move.getServiceId(), move.getSlot()).stream()
@@ -234,8 +234,8 @@ final class RearrangeProgress {
                 .isNoWorse(move.getFromNodeId(), move.getToNodeId()));
   }
 
-  /// Why the move can't begin now, or null. A service that lacks replicas or is being updated is
-  /// left alone.
+  /// Returns why the move can't begin now, or null. A service that lacks replicas or is being
+  /// updated is left alone.
   private @Nullable String serviceObstacle(Service service) {
     if (UpdateStates.isRolling(service)) {
       return "its service is being updated";

@@ -40,7 +40,7 @@ public final class Rearrangements {
     return cluster.getRearrangement().getState() == RearrangementState.REARRANGEMENT_STATE_MOVING;
   }
 
-  /// A rearrangement at its beginning; completed at once when there is nothing to move.
+  /// Returns a new rearrangement, which is already completed if there is nothing to move.
   public static Rearrangement begun(
       String id,
       RearrangementPurpose purpose,
@@ -66,7 +66,7 @@ public final class Rearrangements {
         : begun;
   }
 
-  /// A rearrangement at its end. Moves already under way still complete.
+  /// Returns the rearrangement as ended. Moves already under way still complete.
   ///
   /// @param message the result, for users
   public static Rearrangement over(

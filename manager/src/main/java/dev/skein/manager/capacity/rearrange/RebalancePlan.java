@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// Every move lowers the sum of squared counts at its level and raises none outside of it. So
 /// planning ends, and no prefix of the plan makes the spread worse. Pure; lives for one plan.
 public final class RebalancePlan {
-  /// Maximum moves of one plan; more need another plan.
+  /// Maximum moves of one plan. Further moves need another plan.
   public static final int MOVES_MAX = 1_000;
 
   /// Maximum attempts to find one move between nodes of different load.

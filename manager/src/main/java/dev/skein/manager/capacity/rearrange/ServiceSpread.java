@@ -16,13 +16,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// One service's replicas on the nodes that may run them, level by level: by the value of each
-/// label to spread over, then by node. Moves made here change the board. Lives for one plan.
+/// label to spread over, then by node. Moves made here change the trial placement. Lives for one
+/// plan.
 final class ServiceSpread {
   private final ClusterState state;
   private final TrialPlacement board;
   private final TiedReplicas tied;
   private final String serviceId;
-  // By node id: the label values, then the id itself.
+  // Each node's label values followed by its id, by node id.
   private final Map<String, List<String>> paths = new TreeMap<>();
   private final Map<String, ArrayDeque<Task>> movable = new HashMap<>();
 

@@ -16,7 +16,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a replica may take its volumes along in a plan that moves one replica at a time.
-/// A machine that can migrate always may, and goes only to nodes that suit it. Lives for one plan.
+/// A VM that can migrate always may, and goes only to compatible nodes. Lives for one plan.
 public final class TiedReplicas {
   private static final VolumeJobType MOVE = VolumeJobType.VOLUME_JOB_TYPE_MOVE;
 
@@ -38,7 +38,7 @@ public final class TiedReplicas {
         && live.computeIfAbsent(task.getId(), _ -> MigrationRules.canMigrate(state, task));
   }
 
-  /// Null if the task is not tied to its node.
+  /// Returns the task's volume group, or null if the task is not tied to its node.
   private @Nullable VolumeGroup groupOf(Task task) {
     var service = state.service(task.getServiceId());
     return service == null || !VolumeLocator.binds(state, service)
@@ -46,7 +46,7 @@ public final class TiedReplicas {
         : groups.computeIfAbsent(task.getId(), _ -> VolumeGroup.of(state, task));
   }
 
-  /// Why its volumes keep the task on its node; null if they don't.
+  /// Returns why the task's volumes keep it on its node, or null if they don't.
   public @Nullable String obstacle(Task task) {
     if (isLive(task)) {
       return null;
@@ -81,7 +81,7 @@ public final class TiedReplicas {
     return targets.refusal(group, node, isLive(task) ? Migrations.TYPE : MOVE) == null;
   }
 
-  /// The task's move. Its volumes count as those of the other node from now on.
+  /// Returns the task's move. The task's volumes count as the target node's from now on.
   public Move move(Task task, String toNodeId) {
     var move = MovableTasks.move(state, task, toNodeId);
     var group = groupOf(task);

@@ -19,16 +19,16 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// The jobs that carry out a rearrangement's live moves and those with volumes. All moves of one
-/// group of volumes share a job. Lives for one round.
+/// The jobs that carry out a rearrangement's live migrations and its moves with volumes. All moves
+/// of one group of volumes share a job. Lives for one round.
 final class VolumeMoves {
   private final ClusterState state;
   private final String origin;
   private final Instant now;
 
-  // By the source's id and a volume's name.
+  // The jobs by source node id and volume name.
   private final Map<List<String>, VolumeJob> jobs = new HashMap<>();
-  // By the task's id, oldest first.
+  // The migration jobs by task id, oldest first.
   private final Map<String, List<VolumeJob>> migrations = new HashMap<>();
   private @Nullable VolumeJobRules rules;
 
@@ -50,7 +50,7 @@ final class VolumeMoves {
     job.getVolumesList().forEach(name -> jobs.put(List.of(job.getSourceNodeId(), name), job));
   }
 
-  /// The move's job; null if it has not begun.
+  /// Returns the move's job, or null if the job has not begun.
   @Nullable VolumeJob jobOf(Move move) {
     return jobs.get(List.of(move.getFromNodeId(), move.getVolumes(0)));
   }

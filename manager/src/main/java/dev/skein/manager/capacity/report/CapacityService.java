@@ -42,7 +42,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/// Answers from the leader's history of usage. Thread-safe.
+/// Answers capacity requests from the leader's usage history. Thread-safe.
 public final class CapacityService extends CapacityGrpc.CapacityImplBase {
   private static final Duration MIN_HISTORY = Duration.ofDays(1);
   private static final Duration INVENTORY_PATIENCE = Duration.ofSeconds(3);
@@ -198,7 +198,7 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
     return new DemandReader(usage, Times.duration(query.getRange()), clock.instant()).read(state);
   }
 
-  /// Waits for its turn. The work of a caller that has gone meanwhile is skipped.
+  /// Runs the work when its turn comes, or skips it if the caller has gone meanwhile.
   private <T> T computed(Supplier<T> work) throws StatusException, InterruptedException {
     if (!places.tryAcquire()) {
       throw Rejection.exhausted("the leader is busy with other reports and plans: try again");

@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/// What the nodes have not reserved, to try out new reservations. Pure; lives for one report.
+/// The nodes' unreserved resources, for trying out new reservations. Pure; lives for one report.
 final class FreeResources {
   private record Free(long nanoCpus, long memoryBytes) {
     Free plus(Resources resources, int sign) {
@@ -43,14 +43,14 @@ final class FreeResources {
     }
   }
 
-  /// Replaces the replicas as an update would. If one finds no node, nothing changes.
+  /// Replaces the replicas as an update would. If a replica finds no node, nothing changes.
   ///
   /// @return why the reservations don't fit; empty if they do
   String take(Service service, List<Task> replicas, Resources wanted) {
     var spec = service.getSpec();
     var asked = Requirements.of(service);
     var isTied = VolumeLocator.binds(state, service) || !Defaults.isReplicated(spec);
-    // Other nodes may be closed to these by their siblings.
+    // The service's other replicas may keep such a replica off all other nodes.
     var stays =
         isTied || asked.maxReplicasPerNode() > 0 || !HostPort.of(spec.getEndpointSpec()).isEmpty();
     var overlaps =

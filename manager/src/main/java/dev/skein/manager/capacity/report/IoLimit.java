@@ -5,8 +5,8 @@ import dev.skein.model.Quantity;
 import dev.skein.proto.v1.Node;
 import java.util.Optional;
 
-/// What a node's disks and links can carry, which no node measures: a label's value, or else a
-/// reference rate.
+/// The throughput of a node's disks and links. No node measures it, so it comes from a label or
+/// else from a reference rate.
 enum IoLimit {
   DISK("disk-rate", 200L << 20),
   NETWORK("network-rate", 125_000_000);
@@ -19,7 +19,7 @@ enum IoLimit {
     this.reference = reference;
   }
 
-  /// Bytes per second.
+  /// Returns the node's limit in bytes per second.
   long of(Node node) {
     var stated = stated(node);
     return stated > 0 ? stated : reference;

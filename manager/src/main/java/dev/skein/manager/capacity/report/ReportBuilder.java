@@ -24,14 +24,14 @@ import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/// What services and nodes use and need. Pure.
+/// Builds the report of the resources that services and nodes use and need. Pure.
 ///
 /// @param minHistory what a recommendation needs
 record ReportBuilder(ClusterState state, UsageSummary measured, Duration minHistory) {
   private static final MathContext DIGITS = new MathContext(3);
   private static final long NANOS_PER_CPU = 1_000_000_000;
 
-  /// A virtual machine's memory is a multiple of this.
+  /// A VM's memory is a multiple of this size.
   private static final long MEMORY_UNIT = 256L << 20;
 
   CapacityReport of(Collection<Service> services) {
@@ -69,7 +69,7 @@ record ReportBuilder(ClusterState state, UsageSummary measured, Duration minHist
     if (!lack(whole).isEmpty() || !isOnlyMeasured(node)) {
       return row.setRemark(lack(whole));
     }
-    // Tasks that it once had are no part of its own work.
+    // The node's former tasks are not part of its own load.
     var own = measured.demand().ownLoads().getOrDefault(node.getId(), whole);
     var work = UsageMetric.sharesMachine(node) ? whole : own;
     row.getAsMachineBuilder()
@@ -91,7 +91,7 @@ record ReportBuilder(ClusterState state, UsageSummary measured, Duration minHist
     return Math.max(1, (long) Math.ceil(busiest(profile) / (double) unit));
   }
 
-  /// With the margin.
+  /// Returns the profile's highest value, including the margin.
   private double busiest(IntToDoubleFunction profile) {
     var steps = IntStream.range(0, measured.demand().steps());
     return MeasuredDemand.MARGIN * steps.mapToDouble(profile).max().orElseThrow();
@@ -111,7 +111,7 @@ record ReportBuilder(ClusterState state, UsageSummary measured, Duration minHist
             <= (double) size.getMemoryBytes();
   }
 
-  /// Why the profile is no base for advice; empty if it is one.
+  /// Returns why the profile is no basis for advice, or an empty string if it is usable.
   String lack(MeasuredDemand.@Nullable Profile profile) {
     if (profile == null) {
       return "too little data: it was not measured in this range";

@@ -41,7 +41,7 @@ final class ServiceAdvice {
     this.room = new FreeResources(state);
   }
 
-  /// Takes the room for a change, so that all changes of a report fit together.
+  /// Returns a service's advice, and reserves room for it so that a report's changes fit together.
   ServiceCapacity of(Service service) {
     var replicas =
         state.tasksOfService(service.getId()).stream().filter(TaskStates::isPlaced).toList();

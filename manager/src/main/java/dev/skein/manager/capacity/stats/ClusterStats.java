@@ -43,7 +43,7 @@ public final class ClusterStats implements MeasurementListener, LeaderRoutine {
     begin();
   }
 
-  /// Sets the listener that hears when clients wait for a service; it must return quickly.
+  /// Sets the listener that is called when clients wait for a service. It must return quickly.
   public void onWanted(Runnable listener) {
     onWanted = listener;
   }

@@ -45,21 +45,21 @@ public final class StatsView {
         });
   }
 
-  /// All nodes and services, without tasks.
+  /// Returns the stats of all nodes and services, without tasks.
   public StatsResponse ofCluster() {
     state.nodes().values().forEach(this::add);
     state.services().values().stream().filter(scope::sees).forEach(this::add);
     return response.build();
   }
 
-  /// A node with its tasks.
+  /// Returns the stats of a node and its tasks.
   public StatsResponse of(Node node) {
     add(node);
     state.tasksOfNode(node.getId()).forEach(this::add);
     return response.build();
   }
 
-  /// A service with its tasks.
+  /// Returns the stats of a service and its tasks.
   public StatsResponse of(Service service) {
     add(service);
     state.tasksOfService(service.getId()).forEach(this::add);

@@ -118,7 +118,8 @@ public final class DemandReader {
     return warnings;
   }
 
-  /// A step's rows. They come from finer steps if it has no record, as while it lasts.
+  /// Returns a step's rows. They come from finer steps if the step has no record, as before it
+  /// ends.
   private List<UsageRow> rows(RetentionTier of, long start, long[] keys) {
     var rows = new ArrayList<UsageRow>();
     if (start < of.oldestStep(recorded)
@@ -133,7 +134,7 @@ public final class DemandReader {
     return UsageRecorder.rows(means);
   }
 
-  /// Of one service or node.
+  /// The usage history of one service or node.
   private final class History {
     private final UsageRow.Mean all = new UsageRow.Mean();
     private final Series whole = new Series(UsageSample.CPUS, UsageSample.MEMORY);
@@ -158,7 +159,7 @@ public final class DemandReader {
     }
   }
 
-  /// One profile in the making, from the values at two places of the rows.
+  /// Accumulates one profile from the values at two indexes of the rows.
   private final class Series {
     private final int cpusAt;
     private final int memoryAt;

@@ -3,15 +3,15 @@ package dev.skein.manager.capacity.usage;
 import java.time.Duration;
 import java.util.List;
 
-/// A length of steps, and how long they are kept. All times are in seconds, and steps begin at
-/// multiples of their length since 1970.
+/// A step length with its retention period. All times are in seconds, and steps begin at multiples
+/// of their length since 1970.
 enum RetentionTier {
   FINE(10, Duration.ofHours(6)),
   MINUTE(60, Duration.ofDays(1)),
   TEN_MINUTES(600, Duration.ofDays(7)),
   HOUR(3600, Duration.ofDays(35));
 
-  /// From the finest.
+  /// All tiers, finest first.
   static final List<RetentionTier> ALL = List.of(values());
 
   final int step;
@@ -22,7 +22,7 @@ enum RetentionTier {
     this.kept = kept.toSeconds();
   }
 
-  /// Not of [#FINE].
+  /// Returns the next finer tier. Must not be called on [#FINE].
   RetentionTier finer() {
     return ALL.get(ALL.indexOf(this) - 1);
   }
@@ -35,8 +35,8 @@ enum RetentionTier {
     return stepAt(now - kept);
   }
 
-  /// The step's place in the ring. There is one to spare, so that a late copy of the oldest step
-  /// does not replace the newest.
+  /// Returns the step's slot in the ring. The ring has a spare slot, so that a late copy of the
+  /// oldest step does not replace the newest.
   long slot(long start) {
     return Math.floorMod(start / step, kept / step + 1);
   }

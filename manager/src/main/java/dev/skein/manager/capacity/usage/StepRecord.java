@@ -28,10 +28,10 @@ record StepRecord(RetentionTier tier, long start, int rank, ByteBuffer bytes) {
   static final int BYTES_MAX =
       HEADER_BYTES + (Limits.SERVICES + Limits.NODES + 1) * rowBytes(RetentionTier.HOUR);
 
-  /// A value is a float without its sign and these last bits, so it errs by 0.2 % at most.
+  /// A value is stored as a float without its sign and these low bits, so it errs by 0.2 % at most.
   private static final int DROPPED_BITS = 15;
 
-  /// Takes the first `length` bytes, without a copy.
+  /// Parses the first `length` bytes, without copying them.
   ///
   /// @throws IOException if they are damaged or of another format
   static StepRecord parse(byte[] array, int length) throws IOException {
@@ -61,8 +61,8 @@ record StepRecord(RetentionTier tier, long start, int rank, ByteBuffer bytes) {
     return bytes.putInt(0, crc(bytes.array(), bytes.limit())).array();
   }
 
-  /// The rows that it has of these sorted keys. The search for a key begins with the row after the
-  /// last one found, which is the right one for a reader of all rows.
+  /// Returns the record's rows for these sorted keys. The search for a key begins after the last
+  /// row found, which is the right place for a reader of all rows.
   List<UsageRow> rows(long[] keys) {
     var rows = new ArrayList<UsageRow>();
     var size = rowBytes(tier);

@@ -62,7 +62,7 @@ final class UsageChart {
     return history;
   }
 
-  /// Of the tier's steps, and of finer ones where it has none, as in its unfinished step.
+  /// Averages the tier's steps, using finer steps where a record is missing or unfinished.
   private UsageRow mean(RetentionTier tier, long from, long to) {
     var parts = new ArrayList<UsageRow>();
     for (var at = Math.max(from, tier.oldestStep(recorded)); at < to; at += tier.step) {

@@ -14,15 +14,15 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps a manager's history of usage, on two threads that nothing else waits for. One records
-/// while the manager leads. The other always asks all other managers for what this one lacks.
+/// Keeps a manager's usage history, on two threads that nothing else waits for. One thread records
+/// while the manager leads. The other keeps asking all other managers for missing records.
 public final class UsageCollector implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(UsageCollector.class);
 
-  /// As often as nodes report.
+  /// The sampling interval, which equals the nodes' reporting interval.
   private static final long SAMPLE_MILLIS = 2_000;
 
-  /// How long after a step's end the leader stores it, and the others ask for it.
+  /// How long after a step's end the leader stores it, and the other managers ask for it.
   private static final long RECORD_DELAY_MILLIS = 50;
 
   private static final long COPY_DELAY_MILLIS = 1_000;
@@ -116,7 +116,7 @@ public final class UsageCollector implements AutoCloseable {
           again = copies.take(answer) && pause(COPY_PAUSE);
         }
       } catch (StatusException | IllegalStateException e) {
-        // That manager is away or of an older release, or this one is closing.
+        // The other manager is down or runs an older release, or this manager is closing.
         LOG.debug("no history of usage from {}: {}", address, e.getMessage());
       }
     }

@@ -15,15 +15,15 @@ import java.util.stream.Stream;
 /// Averages samples into the finest steps, and those into the coarser ones. Lives for one
 /// leadership. Not thread-safe.
 final class UsageRecorder {
-  /// The samples that a new leader skips at most, while nodes are missing from its sums.
+  /// The maximum number of samples that a new leader skips while nodes are missing from its sums.
   private static final int PATIENCE = 5;
 
-  /// The coarser steps that are computed at most between two samples.
+  /// The maximum number of coarser steps that are computed between two samples.
   private static final int ROLL_UPS_MAX = 20;
 
   private final UsageStore store;
 
-  /// By key, of the step that begins at [#step].
+  /// The means of the step that begins at [#step], by key.
   private final Map<Long, UsageRow.Mean> means = new HashMap<>();
 
   private long step;
@@ -33,7 +33,7 @@ final class UsageRecorder {
     this.store = store;
   }
 
-  /// Takes a sample, and stores the former step if this sample is in another.
+  /// Takes a sample, and stores the previous step if this sample begins a new step.
   ///
   /// @param now seconds since 1970, which may jump
   /// @param reports the nodes' fresh reports, by node id
@@ -53,8 +53,7 @@ final class UsageRecorder {
         .forEach((id, values) -> add(means, new UsageRow(UsageRow.key(id), 1, values, values)));
   }
 
-  /// Records leave out what has been removed, so that none has more rows than the state has
-  /// objects.
+  /// Records omit removed objects, so that no record has more rows than the state has objects.
   static long[] liveKeys(ClusterState state) {
     var services = state.services().values().stream().map(Service::getId);
     var nodes = state.nodes().values().stream().map(Node::getId);
@@ -64,7 +63,7 @@ final class UsageRecorder {
 
   private void finishStep(long[] live) {
     means.keySet().removeIf(key -> Arrays.binarySearch(live, key) < 0);
-    // After the clock was set back, the step outranks what was recorded for its time before.
+    // After the clock was set back, the step outranks the earlier record for the same time.
     var former = 0;
     for (var tier : RetentionTier.ALL) {
       var parts = tier.step / RetentionTier.FINE.step;

@@ -7,9 +7,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.function.Consumer;
 
-/// Both sides of the exchange in which a manager gets the records that another has and it lacks.
+/// Both sides of the exchange in which a manager fetches missing records from another manager.
 record UsageReplication(UsageStore store) {
-  /// An answer ends with the record that reaches this size.
+  /// A response ends with the record that reaches this size.
   static final int ANSWER_BYTES = 1 << 20;
 
   private record Step(RetentionTier tier, long start) {}

@@ -8,15 +8,15 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 
-/// What one service, one node or the cluster used during one step. The arrays have a value for each
-/// [UsageMetric] and then those of the [#PART], and NaN where nothing was measured.
+/// The usage of one service, one node or the cluster during one step. The arrays have a value for
+/// each [UsageMetric] and then those of the [#PART], and NaN where nothing was measured.
 ///
 /// @param steps the number of measured steps of [RetentionTier#FINE] behind it
 /// @param peak the highest of those steps
 @SuppressWarnings("ArrayRecordComponent") // Rows are never compared or changed.
 record UsageRow(long key, int steps, double[] average, double[] peak) {
-  /// The place of four values for planning: CPUs, memory, and disk and network in both directions.
-  /// A service's are those of one replica. A node's CPUs and memory are those without its tasks.
+  /// The index of four values for planning: CPUs, memory, and disk and network in both directions.
+  /// A service's values are those of one replica. A node's CPUs and memory exclude its tasks.
   static final int PART = UsageMetric.ALL.size();
 
   static final int VALUES = PART + 4;
@@ -42,7 +42,7 @@ record UsageRow(long key, int steps, double[] average, double[] peak) {
     return values;
   }
 
-  /// The sum of rows of the same step. A value is a gap if it is one in all rows.
+  /// Sums rows of the same step. A value is missing only if it is missing in all rows.
   static UsageRow sum(List<UsageRow> rows) {
     var average = gaps();
     var peak = gaps();

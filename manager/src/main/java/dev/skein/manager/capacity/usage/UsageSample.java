@@ -19,12 +19,13 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What all services and nodes use at one moment, as the values of a [UsageRow]. A sum has the
-/// nodes that report. What one of them does not measure is NaN, and so is the sum. Pure.
+/// The usage of all services and nodes at one moment, as the values of a [UsageRow]. A sum covers
+/// the nodes that report. A value that one of them does not measure is NaN, and so is its sum.
+/// Pure.
 final class UsageSample {
   private static final double NANOS_PER_CPU = 1e9;
 
-  // The places of measures in a row.
+  // The indexes of metrics in a row.
   static final int CPUS = UsageMetric.ALL.indexOf(UsageMetric.CPUS);
   static final int MEMORY = UsageMetric.ALL.indexOf(UsageMetric.MEMORY);
   private static final int READ = UsageMetric.ALL.indexOf(UsageMetric.READ);
@@ -80,7 +81,7 @@ final class UsageSample {
       used = withMesh(service, used, ofMeshes.getOrDefault(service.getId(), zeros));
       values.put(service.getId(), withReplica(used, replicas.get(service.getId())));
     }
-    // The sum of the other replicas would look like a fall in use.
+    // Omit services with replicas on silent nodes: a partial sum would look like a fall in use.
     silentNodes(state, reports)
         .flatMap(id -> state.tasksOfNode(id).stream())
         .filter(TaskStates::isRunning)
@@ -138,11 +139,11 @@ final class UsageSample {
     return withPart(whole, Math.max(0, cpus), Math.max(0, memory), 1);
   }
 
-  private static double[] withPart(double[] values, double cpus, double memory, double sharers) {
+  private static double[] withPart(double[] values, double cpus, double memory, double affinity) {
     values[UsageRow.PART] = cpus;
     values[UsageRow.PART + 1] = memory;
-    values[UsageRow.PART + 2] = (values[READ] + values[READ + 1]) / sharers;
-    values[UsageRow.PART + 3] = (values[RECEIVED] + values[RECEIVED + 1]) / sharers;
+    values[UsageRow.PART + 2] = (values[READ] + values[READ + 1]) / affinity;
+    values[UsageRow.PART + 3] = (values[RECEIVED] + values[RECEIVED + 1]) / affinity;
     return values;
   }
 

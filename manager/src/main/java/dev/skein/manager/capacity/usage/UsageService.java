@@ -26,8 +26,8 @@ import java.util.function.Supplier;
 public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
   private static final int WAIT_SECONDS = 5;
 
-  /// A node's requests and errors are those of all stacks.
-  private static final List<UsageMetric> OF_MACHINES =
+  /// The host's metrics, without a node's requests and errors, which are those of all stacks.
+  private static final List<UsageMetric> HOST_METRICS =
       UsageMetric.ALL.subList(0, UsageMetric.ALL.indexOf(UsageMetric.REQUESTS));
 
   private final ClusterStore cluster;
@@ -57,7 +57,7 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
     }
     var chart = new UsageChart(store, ids(query, scope), clock.instant().getEpochSecond());
     var measures =
-        query.hasService() || query.hasStack() || scope.seesAll() ? UsageMetric.ALL : OF_MACHINES;
+        query.hasService() || query.hasStack() || scope.seesAll() ? UsageMetric.ALL : HOST_METRICS;
     var history = inTurn(() -> chart.read(range, measures));
     var trouble = store.trouble();
     if (!trouble.isEmpty()) {

@@ -31,10 +31,10 @@ public final class UsageStore implements AutoCloseable {
   private final Path directory;
   private final BooleanSupplier hasRoom;
 
-  /// What the files hold that have been read or written.
+  /// The contents of the files that have been read or written.
   private final Map<Slot, Held> index = new HashMap<>();
 
-  /// Reused, because a chart reads hundreds of files for a few rows of each.
+  /// The read buffer, reused because a chart reads hundreds of files for a few rows of each.
   private byte[] buffer = new byte[0];
 
   private volatile String trouble = "";
@@ -63,7 +63,7 @@ public final class UsageStore implements AutoCloseable {
     return held.start == start ? held.rank : 0;
   }
 
-  /// Lends the step's record to `reader`, and returns whether there is an undamaged one.
+  /// Lends the step's record to `reader`, and returns whether an undamaged record exists.
   synchronized boolean read(RetentionTier tier, long start, Consumer<StepRecord> reader) {
     var record = rank(tier, start) == 0 ? null : load(new Slot(tier, tier.slot(start)));
     if (record == null || record.start() != start) {
@@ -95,7 +95,7 @@ public final class UsageStore implements AutoCloseable {
   }
 
   /// Stores a record, unless its step has one of the same or a higher rank, and returns whether it
-  /// did. If it fails, [#trouble] says why.
+  /// did. If storing fails, [#trouble] says why.
   synchronized boolean put(byte[] bytes) {
     try {
       var record = StepRecord.parse(bytes, bytes.length);
@@ -133,12 +133,12 @@ public final class UsageStore implements AutoCloseable {
     return hasRoom.getAsBoolean();
   }
 
-  /// Why the last record was not stored; empty if it was.
+  /// Returns why the last record was not stored, or an empty string if it was.
   String trouble() {
     return trouble;
   }
 
-  /// Nothing is written afterwards.
+  /// Closes the store. Nothing is written afterwards.
   @Override
   public synchronized void close() {
     closed = true;

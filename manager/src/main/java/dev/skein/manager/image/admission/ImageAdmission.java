@@ -34,7 +34,7 @@ public final class ImageAdmission {
 
   private ImageAdmission() {}
 
-  /// Records an image and moves its tags to it. Changes nothing if all is as asked.
+  /// Records an image and moves its tags to it. Changes nothing if the state already matches.
   ///
   /// @param asked without blobs, only its tags and build inputs count
   /// @param nodeId the node that has its blobs
@@ -125,8 +125,8 @@ public final class ImageAdmission {
     return ChangeSets.update(Kinds.IMAGE, image.toBuilder().clearTags().addAllTags(left).build());
   }
 
-  /// Removes a tag, and the image with its last tag. An image that something names by its digest
-  /// only loses its tags, even by force: its tasks could not start again without it.
+  /// Removes a tag, and the image with its last tag. An image that is referenced by digest only
+  /// loses its tags, even by force: its tasks could not start again without it.
   public record Remove(ImageRef request) implements Mutation.WithRules {
     @Override
     public Admitted decide(ClusterState state) throws Rejection {
@@ -164,7 +164,7 @@ public final class ImageAdmission {
     }
   }
 
-  /// Removes those of the images that nothing names.
+  /// Removes those of the images that are unreferenced.
   public record Prune(List<String> digests) implements Mutation.WithRules {
     @Override
     public Admitted decide(ClusterState state) {
@@ -183,8 +183,8 @@ public final class ImageAdmission {
     return ChangeSets.remove(Kinds.IMAGE, image.getId(), image.getVersion());
   }
 
-  /// A node has all blobs of an image, or lacks some. What a node says that was not asked to hold
-  /// the image counts only if the image is lost without it.
+  /// Records that a node has all blobs of an image, or lacks some. The report of a node that was
+  /// not asked to hold the image counts only if the image would otherwise be lost.
   public record Report(HoldingReport report, String nodeId, Instant now)
       implements Mutation.WithRules {
     @Override

@@ -38,22 +38,22 @@ final class ImagePlacement {
   /// A holder that is down still counts this long, so that a restart moves no bytes.
   static final Duration DOWN_MAX = Duration.ofSeconds(30);
 
-  /// A copy that takes longer, and a second for each MiB, is tried elsewhere.
+  /// A copy that takes longer than this, plus a second for each MiB, is tried elsewhere.
   static final Duration COPY_MAX = Duration.ofMinutes(5);
 
-  /// Doubles with each failure of a node.
+  /// The pause before a retry, which doubles with each failure of a node.
   static final Duration PAUSE = Duration.ofSeconds(5);
 
   private static final Backoff RETRY = new Backoff(PAUSE, PAUSE.multipliedBy(128));
 
-  /// With so many holders on record, only those that have failed are asked again.
+  /// With this many holders on record, only those that have failed are asked again.
   private static final int HOLDERS_MAX = 32;
 
   private final ClusterState state;
   private final Instant now;
   private final Consumer<Instant> wake;
 
-  /// By node id: the blobs that it has or is to fetch. Filled at the first need.
+  /// The blobs that each node has or is to fetch, by node id. Filled on first use.
   private final Map<String, Set<Blob>> held = new HashMap<>();
 
   /// @param wake gets the times at which a choice may change
@@ -161,7 +161,8 @@ final class ImagePlacement {
         .sum();
   }
 
-  /// Also tasks of an earlier version: the node will want this one next.
+  /// Tasks of an earlier version of the image count too, since the node will want this version
+  /// next.
   private boolean runsTasksOf(Image image, Node node) {
     return state.tasksOfNode(node.getId()).stream()
         .filter(TaskStates::wantsToRun)

@@ -55,8 +55,7 @@ public final class ImagePlanner implements Planner {
         wakes.stream().limit(1).map(at -> new Wakeup(new DirtyKey.OfImages(), at)).toList());
   }
 
-  /// Begins the grace time if need be. A clock that was wrong begins it again: nothing is removed
-  /// early.
+  /// Starts the grace period if needed. A wrong clock restarts it, so nothing is removed early.
   private static boolean isExpired(Image.Builder image, Instant now, Set<Instant> wakes) {
     if (!image.hasUnusedSince()
         || RecordedWait.isImpossible(Times.instant(image.getUnusedSince()), now)) {

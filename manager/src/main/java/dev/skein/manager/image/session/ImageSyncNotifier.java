@@ -23,7 +23,7 @@ public final class ImageSyncNotifier implements NodeFeed {
     this.output = output;
   }
 
-  /// Nudges a node that holds images. An older program would not know the message.
+  /// Notifies a node that holds images. An older release would not know the message.
   @Override
   public void assigned(String nodeId, int featureLevel, ClusterState state) {
     if (featureLevel >= Feature.FEATURE_MACHINES_VALUE
@@ -32,7 +32,7 @@ public final class ImageSyncNotifier implements NodeFeed {
     }
   }
 
-  /// Nudges the nodes that have gained or lost an image, or are to copy one.
+  /// Notifies the nodes that have gained or lost an image, or are to copy one.
   @Override
   public void committed(Commit commit) {
     var nodeIds = new TreeSet<String>();

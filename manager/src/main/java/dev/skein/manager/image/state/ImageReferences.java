@@ -9,9 +9,9 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Who names which image, in words such as `service web`. A rollback target counts.
+/// The users of each image, in words such as `service web`. A rollback target counts as a user.
 public final class ImageReferences {
-  /// By digest, or by the full tag of a name without a digest.
+  /// The users by digest, or by the full tag of a name without a digest.
   private final Map<String, String> users = new HashMap<>();
 
   public ImageReferences(ClusterState state) {
@@ -29,12 +29,12 @@ public final class ImageReferences {
     users.putIfAbsent(name.digest().isEmpty() ? name.toString() : name.digest(), user);
   }
 
-  /// One who names this digest, or this full tag without a digest; null if nobody does.
+  /// Returns a user of this digest, or of this full tag without a digest, or null if none exists.
   public @Nullable String of(String digestOrTag) {
     return users.get(digestOrTag);
   }
 
-  /// One who names the image in either way; null if nobody does.
+  /// Returns a user of the image by digest or by tag, or null if there is none.
   public @Nullable String of(Image image) {
     return Stream.concat(Stream.of(image.getId()), image.getTagsList().stream())
         .flatMap(key -> Stream.ofNullable(users.get(key)))

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 public final class ServiceImages {
   private ServiceImages() {}
 
-  /// The service with a login for its image's registry, and without logins that it no longer needs.
+  /// Returns the service with a login for its image's registry, and without unneeded logins.
   ///
   /// @param auth empty to keep the login that it has
   public static Service withAuth(Service service, RegistryAuth auth) {
@@ -43,7 +43,8 @@ public final class ServiceImages {
     return service.toBuilder().clearRegistryAuths().putAllRegistryAuths(auths).build();
   }
 
-  /// The login for a task's image, if the node has yet to prepare that task; else an empty one.
+  /// Returns the login for a task's image if the node has yet to prepare the task, else an empty
+  /// login.
   public static RegistryAuth authFor(ClusterState state, String nodeId, String taskId) {
     return Optional.ofNullable(state.task(taskId))
         .filter(task -> task.getNodeId().equals(nodeId) && awaitsImage(task))
@@ -70,8 +71,8 @@ public final class ServiceImages {
         .map(image -> service.getRegistryAuthsMap().get(image.host()));
   }
 
-  /// Those of the images that a service runs, or would run after its own or its stack's rollback,
-  /// and those below kept disks.
+  /// Returns those of the given images that a service runs, or would run after its own or its
+  /// stack's rollback, or that back kept disks.
   public static ImageNames named(ClusterState state, ImageNames asked) {
     var candidates = new HashSet<>(asked.getNamesList());
     var named = ImageNames.newBuilder();

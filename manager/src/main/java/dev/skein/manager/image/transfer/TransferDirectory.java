@@ -29,17 +29,17 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/// Answers the nodes' questions about blobs, as `transfer.proto` describes them. It remembers the
-/// nodes' ports and what they have downloaded from registries; a new leader is told again.
-/// Thread-safe.
+/// Answers the nodes' queries about blobs, as `transfer.proto` describes them. Remembers the nodes'
+/// ports and the blobs that they have downloaded from registries; the nodes repeat both to a new
+/// leader. Thread-safe.
 public final class TransferDirectory {
-  /// Downloaded blobs that are remembered for each node, the latest.
+  /// The number of most recently downloaded blobs that are remembered for each node.
   private static final int CACHED_MAX = 2048;
 
   private static final Pattern CACHED = Pattern.compile("[0-9a-f]{64}/sha256:[0-9a-f]{64}");
   private static final int PORT_MAX = 65_535;
 
-  /// A node tries no more for one downloaded blob.
+  /// The maximum number of sources that a node tries for one downloaded blob.
   private static final int SOURCES_MAX = 3;
 
   private static final int SAMPLE_MAX = 8;
@@ -47,7 +47,7 @@ public final class TransferDirectory {
   private final Map<String, Integer> ports = new ConcurrentHashMap<>();
   private final Map<String, LinkedHashSet<String>> cached = new HashMap<>();
 
-  /// Notes a node's port and adds to its downloaded blobs.
+  /// Records a node's port and adds to its downloaded blobs.
   public synchronized void announce(ClusterState state, String nodeId, Announcement told) {
     ports.keySet().removeIf(id -> state.node(id) == null);
     cached.keySet().removeIf(id -> state.node(id) == null);
@@ -99,7 +99,8 @@ public final class TransferDirectory {
     return peers(state, ids, caller);
   }
 
-  /// The nodes that have a registry's blob. The first node that offers to download it becomes one.
+  /// Returns the nodes that have a registry's blob. The first node that offers to download the blob
+  /// counts as having it.
   public synchronized ClaimResponse claim(ClusterState state, String nodeId, ClaimRequest request) {
     if (!new Grants(state, nodeId).covers(request.getRepository())) {
       return ClaimResponse.getDefaultInstance();
@@ -126,13 +127,13 @@ public final class TransferDirectory {
     return ClaimResponse.newBuilder().addAllHolders(up).build();
   }
 
-  /// The blobs that a node may get from the one that asks.
+  /// Returns the blobs that a node may get from the asking node.
   public static BlobDigests allow(ClusterState state, AllowRequest asked) {
     var grants = new Grants(state, asked.getNodeId());
     var request = asked.getRequest();
     var allowed = BlobDigests.newBuilder();
     if (request.getRepository().isEmpty()) {
-      // One image is enough, and keeps the answer small when many share a layer.
+      // One image is enough, and keeps the response small when many images share a layer.
       grants
           .imagesWith(Set.of(request.getDigest()))
           .limit(1)
@@ -144,7 +145,7 @@ public final class TransferDirectory {
     return allowed.build();
   }
 
-  /// In an order that differs from caller to caller, which spreads the load.
+  /// Returns the peers in an order that differs from caller to caller, which spreads the load.
   private Stream<Peer> peers(ClusterState state, Stream<String> ids, String caller) {
     return ids.distinct()
         .filter(id -> !id.equals(caller))

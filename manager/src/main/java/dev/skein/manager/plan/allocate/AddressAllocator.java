@@ -31,7 +31,7 @@ final class AddressAllocator {
   /// One subnet of a network.
   record Range(String networkId, String subnet) {}
 
-  /// A network has no address to give; the message is for the user.
+  /// Thrown when a network has no address to give. The message is for the user.
   static final class Unavailable extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -56,7 +56,7 @@ final class AddressAllocator {
     return take(networkIds, TaskSpec.getDefaultInstance());
   }
 
-  /// The same for a task, which gets the fixed addresses of its spec.
+  /// Takes addresses for a task, which gets the fixed addresses of its spec.
   List<NetworkAttachment> take(List<String> networkIds, TaskSpec spec) throws Unavailable {
     var attachments = new ArrayList<NetworkAttachment>();
     for (var id : networkIds) {
@@ -169,7 +169,7 @@ final class AddressAllocator {
     return state.claims().containsKey(claim) || given.contains(claim);
   }
 
-  /// Takes a claim that is no address.
+  /// Takes a claim that is not an address.
   void claim(String claim) {
     given.add(claim);
   }

@@ -82,11 +82,11 @@ public final class AddressPlanner implements Planner {
       claims = state.claims();
       ids.addAll(starved);
     }
-    var lineages = dirty.lineages(state);
+    var histories = dirty.histories(state);
     for (var slot : dirty.slots()) {
       var id = slot.serviceId();
       if (!ids.contains(id)
-          && (starved.contains(id) || AllocatePlanner.hasNewTask(lineages.of(slot)))) {
+          && (starved.contains(id) || AllocatePlanner.hasNewTask(histories.of(slot)))) {
         ids.add(id);
       }
     }

@@ -40,11 +40,11 @@ public final class AllocatePlanner implements Planner {
   /// with ports may have more tasks to release than fit into one round.
   private static Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
-    var lineages = dirty.lineages(state);
+    var histories = dirty.histories(state);
     for (var slot : dirty.slots()) {
       var service = ids.contains(slot.serviceId()) ? null : state.service(slot.serviceId());
       if (service != null
-          && (!ServicePorts.isAllocated(service) || hasNewTask(lineages.of(slot)))) {
+          && (!ServicePorts.isAllocated(service) || hasNewTask(histories.of(slot)))) {
         ids.add(service.getId());
       }
     }

@@ -41,9 +41,9 @@ public final class ReapPlanner implements Planner {
     for (var id : dirty.nodes()) {
       round.reapNode(id);
     }
-    var lineages = dirty.lineages(state);
+    var histories = dirty.histories(state);
     for (var slot : slotsToReap(state, dirty)) {
-      round.reapSlot(slot, lineages.of(slot));
+      round.reapSlot(slot, histories.of(slot));
     }
     for (var id : round.servicesToReap(dirty)) {
       var service = state.service(id);

@@ -39,13 +39,13 @@ final class ClusterOccupancy {
   private final Map<String, Map<String, Integer>> copies = new HashMap<>();
   private final SortedMap<NodeUse.Group, SortedSet<Task>> waiting = new TreeMap<>();
   private final Map<NodeUse.Group, Requirements> requirements = new HashMap<>();
-  // Tasks that are accounted as they were placed, not as they are in the state; by id.
+  // The tasks that are accounted as they were placed, not as they are in the state, by id.
   private final Map<String, Task> planned = new HashMap<>();
-  // The machines that migrate, as they are accounted on their targets.
+  // The migrating VMs, as they are accounted on their target nodes.
   private List<Task> arriving = List.of();
   private boolean roomMade;
 
-  /// Moves on to another state.
+  /// Updates the occupancy to another state.
   ///
   /// @param dirty contains every task that differs between the last state and this one
   void moveTo(ClusterState next, DirtyKeys dirty) {
@@ -126,7 +126,7 @@ final class ClusterOccupancy {
     Migrations.arrivingOn(at, nodeId).forEach(task -> account(task, at, 1));
   }
 
-  /// Whether the last move may have freed room on a node.
+  /// Whether the last change of state may have freed room on a node.
   boolean roomMade() {
     return roomMade;
   }
@@ -163,7 +163,7 @@ final class ClusterOccupancy {
     return copiesOf(serviceId).getOrDefault(nodeId, 0);
   }
 
-  /// Why the node has no room for one more task of the group; null when it has.
+  /// Returns why the node has no room for one more task of the group, or null if it has room.
   @Nullable NodeFilter refusalOf(Node node, NodeUse.Group group, Requirements asked) {
     return of(node.getId())
         .refusalOf(node, group, asked, copiesOn(node.getId(), group.serviceId()));
@@ -216,8 +216,8 @@ final class ClusterOccupancy {
     return counts(task) && !runs(task);
   }
 
-  /// Whether the node has nothing to do for the task's start: it runs, or is prepared and waits for
-  /// its restart delay or for its predecessor to stop.
+  /// Whether the node has nothing to do for the task's start: the task runs, or is prepared and
+  /// waits for its restart delay or for its predecessor to stop.
   private static boolean runs(Task task) {
     var state = task.getStatus().getState();
     return state == TaskState.TASK_STATE_RUNNING
@@ -271,8 +271,8 @@ final class ClusterOccupancy {
     return new NodeUse.Group(task.getServiceId(), task.getSpecVersion());
   }
 
-  /// Kept from the first use on, so that a task gives back what it took. Only the placement may
-  /// change, and that reserves nothing.
+  /// Returns a task's requirements, cached from first use so that the task gives back what it took.
+  /// Only the placement may change, and that reserves nothing.
   Requirements requirementsOf(Task task, ClusterState at) {
     return requirementsOf(group(task), at);
   }

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// [NodeUse].
 final class GenericResourceUse {
   private final Map<String, Long> counts = new HashMap<>();
-  // Counts holders: during a move between states, the next one may be added before the last is
-  // removed.
+  // The number of holders of each name. During a change of state, the next holder may be added
+  // before the last is removed.
   private final Map<NamedGenericResource, Integer> names = new HashMap<>();
 
   /// Takes a task's resources or, with -1, gives them back.
@@ -50,7 +50,7 @@ final class GenericResourceUse {
     return null;
   }
 
-  /// Says what [#shortOf] has found; "" for nothing.
+  /// Describes the result of [#shortOf], or returns "" if nothing is short.
   String shortage(Resources capacity, Resources wanted) {
     var scarce = shortOf(capacity, wanted);
     if (scarce == null) {

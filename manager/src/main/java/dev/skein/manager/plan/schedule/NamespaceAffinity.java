@@ -24,14 +24,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Places the tasks that join namespaces beside their owners, and the owners where their joiners
-/// can follow. Pure.
+/// Places the tasks that join namespaces beside the namespaces' owners, and the owners where the
+/// joining tasks can follow. Pure.
 public final class NamespaceAffinity {
-  /// Begins the name of the volume that stands for an owner's namespaces among
-  /// [SharedVolumeAffinity].
+  /// The name prefix of the volume that stands for an owner's namespaces in [SharedVolumeAffinity].
   static final String NAMESPACES = "namespaces of ";
 
-  /// Where a joiner's task can start.
+  /// The place where a task that joins namespaces can start.
   ///
   /// @param node null while it has to wait for an owner
   /// @param waiting the explanation, or its beginning if the node refuses the task
@@ -39,7 +38,7 @@ public final class NamespaceAffinity {
 
   private NamespaceAffinity() {}
 
-  /// Whether a task that is to run has joined this one.
+  /// Whether a task that is to run has joined this task's namespaces.
   public static boolean isJoined(ClusterState state, Service service, Task task) {
     return !Stacks.owner(Kinds.SERVICE, service).isEmpty()
         && state.tasksOfNode(task.getNodeId()).stream()
@@ -76,7 +75,7 @@ public final class NamespaceAffinity {
       chosen.put(name, best);
       nodeId = best.getNodeId();
     }
-    // An owner that has joined a namespace itself passes on that one.
+    // An owner that has itself joined a namespace passes that namespace on.
     var network = chosen.getOrDefault(names.getNetwork(), Task.getDefaultInstance());
     var pid = chosen.getOrDefault(names.getPid(), Task.getDefaultInstance());
     var ipc = chosen.getOrDefault(names.getIpc(), Task.getDefaultInstance());
@@ -96,7 +95,8 @@ public final class NamespaceAffinity {
     return text.isEmpty() ? otherwise : text;
   }
 
-  /// The owner's task with the fewest joiners of this service, and else the one in the same slot.
+  /// Returns the owner's task that the fewest tasks of this service have joined, and else the task
+  /// in the same slot.
   private static @Nullable Task choose(
       ClusterState state, Service owner, Task task, String nodeId, List<Task> placed) {
     var joined = new HashMap<String, Integer>();
@@ -124,7 +124,7 @@ public final class NamespaceAffinity {
         .allMatch(task -> task != null && TaskStates.isLive(task));
   }
 
-  /// An owner need not be healthy yet, because its health check may depend on a joiner.
+  /// An owner need not be healthy yet, because its health check may depend on a joining task.
   private static boolean hasStarted(Task task) {
     var status = task.getStatus();
     return status.getHealth().getStatus() != HealthState.HEALTH_STATE_UNHEALTHY
@@ -141,14 +141,14 @@ public final class NamespaceAffinity {
         .toList();
   }
 
-  /// The specs as [SharedVolumeAffinity] needs them: an owner and its joiners write to a common
-  /// volume.
-  static List<ServiceSpec> asSharers(Collection<ServiceSpec> specs) {
+  /// Rewrites the specs for [SharedVolumeAffinity]: an owner and the services that join it write to
+  /// a common volume.
+  static List<ServiceSpec> withNamespaceVolumes(Collection<ServiceSpec> specs) {
     var joined =
         specs.stream()
             .flatMap(spec -> SharedNamespaces.owners(spec).stream())
             .collect(Collectors.toSet());
-    var sharers = new ArrayList<ServiceSpec>();
+    var affinity = new ArrayList<ServiceSpec>();
     for (var spec : specs) {
       var owners = new ArrayList<>(SharedNamespaces.owners(spec));
       if (joined.contains(spec.getName())) {
@@ -163,14 +163,14 @@ public final class NamespaceAffinity {
             .setType(MountType.MOUNT_TYPE_VOLUME)
             .setSource(NAMESPACES + owner);
       }
-      sharers.add(owners.isEmpty() ? spec : sharer.build());
+      affinity.add(owners.isEmpty() ? spec : sharer.build());
     }
-    return sharers;
+    return affinity;
   }
 
-  /// The nodes on which the services linked with an owner can run too; null if none is linked. This
-  /// serves the services that [SharedVolumeAffinity] does not tie, such as those with several
-  /// replicas.
+  /// Returns the nodes on which the services linked with an owner can run too, or null if none is
+  /// linked. This serves the services that [SharedVolumeAffinity] does not tie, such as those with
+  /// several replicas.
   ///
   /// @param specs of the owner's stack
   static SharedVolumeAffinity.@Nullable Choice nodesFor(

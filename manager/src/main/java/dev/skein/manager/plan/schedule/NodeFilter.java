@@ -26,12 +26,12 @@ public enum NodeFilter {
     this.text = text;
   }
 
-  /// In a few words.
+  /// Describes the filter in a few words.
   public String text() {
     return text;
   }
 
-  /// Part of a sentence, for example `insufficient resources on 2 nodes`.
+  /// Returns part of a sentence, for example `insufficient resources on 2 nodes`.
   String explain(int nodes, String runtime) {
     var count = nodes == 1 ? "1 node" : nodes + " nodes";
     if (this == NOT_READY || this == NOT_AVAILABLE) {

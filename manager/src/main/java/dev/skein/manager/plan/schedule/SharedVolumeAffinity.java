@@ -29,14 +29,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps the services of a stack that have [SharedVolumes] on one node. It concerns only replicas
-/// without a home of their own. Made for one state.
+/// Keeps the services of a stack that have [SharedVolumes] on one node. Applies only to replicas
+/// without a home node of their own. Made for one state.
 public final class SharedVolumeAffinity {
   private final ClusterState state;
   private final Map<String, SharedVolumes> stacks = new HashMap<>();
   private final Map<String, Collection<ServiceSpec>> members = new HashMap<>();
 
-  /// The nodes that a task may have.
+  /// The nodes on which a task may be placed.
   ///
   /// @param isSettled whether a task of the sharers has decided on the node
   /// @param otherwise begins the explanation while the task waits
@@ -59,12 +59,13 @@ public final class SharedVolumeAffinity {
     if (service == null || state.byName(Kinds.STACK, stack) == null) {
       return null;
     }
-    var sharers =
+    var affinity =
         stacks
             .computeIfAbsent(stack, _ -> volumes(stack, deploying(stack)))
             .group(service.getSpec().getName());
-    for (var sharer : sharers) {
-      // A user who excludes a sharer's node wants the service elsewhere.
+    for (var sharer : affinity) {
+      // A user who excludes the node of a service that shares the volume wants this service
+      // elsewhere.
       var node =
           Stream.concat(homes(sharer.service()), places(sharer, occupancy))
               .filter(own::constraintsHold)
@@ -84,10 +85,11 @@ public final class SharedVolumeAffinity {
                         sharer.service().getName()));
       }
     }
-    return sharers.isEmpty() ? null : first(group, sharers, occupancy);
+    return affinity.isEmpty() ? null : first(group, affinity, occupancy);
   }
 
-  /// The same for one task, which may also have to suit the services that share its namespaces.
+  /// Returns the nodes for one task, which may also have to suit the services that share its
+  /// namespaces.
   @Nullable Choice choice(Task task, ClusterOccupancy occupancy) {
     var choice = choice(ClusterOccupancy.group(task), occupancy);
     var service = state.service(task.getServiceId());
@@ -97,11 +99,12 @@ public final class SharedVolumeAffinity {
         : NamespaceAffinity.nodesFor(state, service, task.getSlot(), specs);
   }
 
-  /// The first task decides for all, so it needs a node that suits as many of them as possible.
+  /// The first task decides for all the services, so it needs a node that suits as many as
+  /// possible.
   private Choice first(
-      NodeUse.Group group, List<SharedVolumes.Use> sharers, ClusterOccupancy occupancy) {
+      NodeUse.Group group, List<SharedVolumes.Use> affinity, ClusterOccupancy occupancy) {
     var own = occupancy.requirementsOf(group, state);
-    var all = sharers.stream().map(sharer -> requirements(sharer.service())).toList();
+    var all = affinity.stream().map(sharer -> requirements(sharer.service())).toList();
     var nodes = new ArrayList<>(state.nodes().values());
     nodes.removeIf(node -> !own.constraintsHold(node));
     all.forEach(each -> prefer(nodes, each::constraintsHold));
@@ -109,7 +112,7 @@ public final class SharedVolumeAffinity {
         nodes,
         node -> own.refusalOf(node) == null && occupancy.refusalOf(node, group, own) == null);
     all.forEach(each -> prefer(nodes, node -> each.refusalOf(node) == null));
-    var together = requirements(together(sharers));
+    var together = requirements(together(affinity));
     prefer(nodes, node -> occupancy.refusalOf(node, group, together) == null);
     return new Choice(
         nodes.stream().map(Node::getId).collect(Collectors.toSet()), false, FilterCounts.NO_NODE);
@@ -121,11 +124,11 @@ public final class SharedVolumeAffinity {
     }
   }
 
-  /// A service that reserves as much processor time and memory as all sharers.
-  private static ServiceSpec together(List<SharedVolumes.Use> sharers) {
+  /// Returns a spec that reserves as much CPU and memory as all the sharing services together.
+  private static ServiceSpec together(List<SharedVolumes.Use> affinity) {
     var spec = ServiceSpec.newBuilder();
     var sum = spec.getTaskTemplateBuilder().getResourcesBuilder().getReservationsBuilder();
-    for (var sharer : sharers) {
+    for (var sharer : affinity) {
       var each = Vms.reservations(sharer.service().getTaskTemplate());
       var tasks = SharedVolumes.tasks(sharer.service());
       sum.setNanoCpus(sum.getNanoCpus() + tasks * each.getNanoCpus())
@@ -134,7 +137,7 @@ public final class SharedVolumeAffinity {
     return spec.build();
   }
 
-  /// A warning for each group of sharers that the definition can't have on one node.
+  /// Returns a warning for each group of services that share volumes but can't run on one node.
   public List<String> warnings(String stack, StackDefinition definition) {
     var volumes = volumes(stack, definition);
     var seen = new HashSet<String>();
@@ -183,7 +186,7 @@ public final class SharedVolumeAffinity {
                 specs.merge(
                     name, service.getSpec(), (next, now) -> now.getVolumeRoaming() ? now : next));
     members.put(stack, specs.values());
-    return new SharedVolumes(NamespaceAffinity.asSharers(specs.values()));
+    return new SharedVolumes(NamespaceAffinity.withNamespaceVolumes(specs.values()));
   }
 
   /// The nodes that have the data of a service's replicas, by slot. The service need not exist.
@@ -196,7 +199,8 @@ public final class SharedVolumeAffinity {
             .map(VolumeLocator.Home::node);
   }
 
-  /// The nodes of a service's tasks, also of those that have not started or were placed just now.
+  /// Returns the nodes of a service's tasks, including tasks that have not started or were just
+  /// placed.
   private Stream<Node> places(SharedVolumes.Use sharer, ClusterOccupancy occupancy) {
     var spec = sharer.service();
     var service = state.serviceByName(spec.getName());

@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// The tasks on the nodes of a state, to try out moves. Moves only affect this board. Nodes are
-/// loaded when first asked about. Owned by one thread.
+/// The tasks on the nodes of a state, to try out moves. Moves affect only this object. Nodes are
+/// loaded on first use. Owned by one thread.
 public final class TrialPlacement {
   private final ClusterState state;
   private final ClusterOccupancy occupancy = new ClusterOccupancy();
@@ -29,7 +29,7 @@ public final class TrialPlacement {
     return occupancy.of(nodeId);
   }
 
-  /// A service with the requirements of its revisions; null when it is gone.
+  /// Returns a service with the requirements of its revisions, or null if the service is gone.
   public @Nullable ServiceRevisions revisions(String serviceId) {
     var service = state.service(serviceId);
     return service == null
@@ -45,7 +45,7 @@ public final class TrialPlacement {
         && refusalOf(node, List.of(task)) == null;
   }
 
-  /// Why the scheduler would not place all of these tasks on the node; null if it would.
+  /// Returns why the scheduler would not place all these tasks on the node, or null if it would.
   public @Nullable NodeFilter refusalOf(Node node, List<Task> tasks) {
     use(node.getId());
     var task = tasks.getFirst();
@@ -62,7 +62,7 @@ public final class TrialPlacement {
     return refusal;
   }
 
-  /// Why the node can't be the home of a task like this one, in words; null if it can.
+  /// Returns in words why the node can't be the home of a task like this one, or null if it can.
   public @Nullable String whyNot(Node node, Task task) {
     var refusal = refusalOf(node, List.of(task));
     return refusal == null || refusal == NodeFilter.STARTING
@@ -94,7 +94,7 @@ public final class TrialPlacement {
     add(task, toNodeId);
   }
 
-  /// Adds a task that will come to a node while another like it stays where it is.
+  /// Adds a task that will come to a node while a similar task stays where it is.
   public void add(Task task, String toNodeId) {
     use(toNodeId);
     occupancy.take(toNodeId, task);

@@ -11,10 +11,10 @@ import java.util.HashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps tasks away from the volumes of jobs. No task with a volume of the same name gets a job's
-/// target. Once the job has stopped its tasks, none gets its source either, and its own replicas
-/// get no node at all. Those of a restore that have no home wait from its beginning. Made for one
-/// state.
+/// Keeps tasks away from the volumes of jobs. No task with a volume of the same name is placed on a
+/// job's target. Once the job has stopped its tasks, no such task is placed on its source either,
+/// and the job's own replicas get no node at all. A restore's replicas that have no home node wait
+/// from its beginning. Made for one state.
 final class VolumeJobBlocks {
   private final ClusterState state;
   private final List<VolumeJob> jobs;
@@ -31,7 +31,7 @@ final class VolumeJobBlocks {
     return jobs.isEmpty();
   }
 
-  /// Why the task must wait; null if no job holds it.
+  /// Returns why the task must wait, or null if no job blocks it.
   ///
   /// @param nodeId the only node that the task may have; empty if it has a choice
   @Nullable String reason(Task task, String nodeId) {
@@ -44,7 +44,7 @@ final class VolumeJobBlocks {
     return null;
   }
 
-  /// The choice without the nodes that a job keeps one of the tasks from.
+  /// Returns the choice without the nodes that a job blocks for one of the tasks.
   ///
   /// @param choice null for all nodes
   SharedVolumeAffinity.@Nullable Choice narrowed(

@@ -19,7 +19,7 @@ import org.shredzone.acme4j.connector.Resource;
 import org.shredzone.acme4j.exception.AcmeException;
 import org.shredzone.acme4j.toolbox.JSONBuilder;
 
-/// A CA behind acme4j.
+/// A client of a CA, implemented with acme4j.
 record Acme4jServer(AcmeClient client) implements AcmeServer {
   @Override
   public String register(String key, String email) throws AcmeFailure {
@@ -54,7 +54,7 @@ record Acme4jServer(AcmeClient client) implements AcmeServer {
             return order.create().getLocation().toString();
           });
     } catch (AcmeFailure failure) {
-      // An order that was lost may have replaced it already, or it is of a former account.
+      // A lost order may have replaced the certificate already, or it belongs to a former account.
       if (replaced != null && failure.kind == Kind.REFUSED) {
         return order(account, host, null);
       }
@@ -127,7 +127,7 @@ record Acme4jServer(AcmeClient client) implements AcmeServer {
           if (!givesHints(session)) {
             return Optional.empty();
           }
-          // The request is not signed, so any login does.
+          // The request is not signed, so any login works.
           var anyone =
               session.login(session.getServerUri().toURL(), CertificateRequest.newKeyPair());
           var info = anyone.bindRenewalInfo(Pem.certificates(chain).getFirst());

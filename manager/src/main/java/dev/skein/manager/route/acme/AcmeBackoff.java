@@ -12,13 +12,14 @@ import org.jspecify.annotations.Nullable;
 
 /// How long to wait between calls, within the limits of Let's Encrypt.
 final class AcmeBackoff {
-  /// 150 orders in three hours and a burst of 140 leave room below the limit of 300 for those that
-  /// run at once, and for those that a leader placed but could not record.
+  /// 150 orders in three hours and a burst of 140 leave room below the limit of 300 for concurrent
+  /// orders, and for orders that a leader placed but could not record.
   static final Duration PER_ORDER = Duration.ofSeconds(72);
 
   static final Duration BURST = PER_ORDER.multipliedBy(140);
 
-  /// After the first failed checks of a name. The fifth check comes over an hour after the first.
+  /// The pauses after the first failed checks of a name. The fifth check comes over an hour after
+  /// the first.
   private static final List<Duration> AFTER_CHECKS =
       List.of(
           Duration.ofSeconds(30),
@@ -56,13 +57,14 @@ final class AcmeBackoff {
     return failed < HOURLY_CHECKS ? HOUR : LONGEST;
   }
 
-  /// When to look again at an order that has not changed `since`.
+  /// Returns when to poll an order that has not changed `since`.
   static Instant nextLook(Instant since, @Nullable Instant retryAt, Instant now) {
     var millis = Math.clamp(Duration.between(since, now).toMillis() / 4, 200, 60_000);
     return asked(retryAt, now.plusMillis(millis), now.plus(HOUR));
   }
 
-  /// The earliest renewal of a new certificate. It keeps a wrong clock or hint from looping.
+  /// Returns the earliest renewal of a new certificate, so that a wrong clock or hint can't cause a
+  /// loop.
   static Instant afterSuccess(Instant notAfter, Instant now) {
     return now.plusMillis(Math.min(Duration.between(now, notAfter).toMillis() / 3, 60_000));
   }
@@ -73,8 +75,8 @@ final class AcmeBackoff {
         : asked(hint.retryAt(), now.plusSeconds(5), now.plus(Duration.ofDays(1)));
   }
 
-  /// A random time in the hint's window, the same at each call. A window that is empty, or that
-  /// would let the certificate expire, changes nothing.
+  /// Returns a random time in the hint's window, the same at each call. A window that is empty, or
+  /// that would let the certificate expire, changes nothing.
   static Instant renewal(Hint hint, IssuedCertificate issued) {
     var random = Math.floorMod(issued.getChain().hashCode(), 256);
     var window = Duration.between(hint.start(), hint.end());

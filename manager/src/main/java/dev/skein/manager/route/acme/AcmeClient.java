@@ -36,8 +36,8 @@ import org.shredzone.acme4j.exception.AcmeException;
 import org.shredzone.acme4j.exception.AcmeServerException;
 import org.shredzone.acme4j.provider.GenericAcmeProvider;
 
-/// The connections to a directory. It bounds the time and the size of each answer, which acme4j
-/// does not, and turns all that can go wrong into an [AcmeFailure]. Thread-safe.
+/// The connections to an ACME directory. Bounds the time and the size of each response, which
+/// acme4j does not, and turns every error into an [AcmeFailure]. Thread-safe.
 final class AcmeClient implements AutoCloseable {
   private static final int ANSWER_SECONDS = 20;
   private static final BodyHandler<InputStream> BODY =
@@ -58,7 +58,7 @@ final class AcmeClient implements AutoCloseable {
     this.proxies = proxies;
   }
 
-  /// A session sends one request at a time, so each call has its own.
+  /// A session sends one request at a time, so each call has its own session.
   <T> T call(Call<T> call) throws AcmeFailure {
     Exchange exchange = null;
     try {

@@ -17,7 +17,7 @@ final class AcmeErrorText {
   private static final int DETAIL_CHARS_MAX = 400;
   private static final int ADDRESSES_SHOWN = 3;
 
-  /// The address that was tried, as Pebble and as Let's Encrypt tell it.
+  /// Matches the address that the CA tried, as Pebble and Let's Encrypt report it.
   private static final Pattern TRIED =
       Pattern.compile("(?<=dial tcp \\[?)[\\da-f.:]+(?=]?:\\d+: )|\\S+(?=: (Fetching|Invalid) )");
 

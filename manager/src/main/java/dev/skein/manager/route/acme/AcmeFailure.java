@@ -8,7 +8,7 @@ final class AcmeFailure extends Exception {
   private static final long serialVersionUID = 1;
 
   enum Kind {
-    /// There was no answer, or one that says to try again.
+    /// The CA gave no response, or one that says to try again.
     UNAVAILABLE,
     /// The certificate of the CA's server is not trusted.
     UNTRUSTED,
@@ -18,7 +18,7 @@ final class AcmeFailure extends Exception {
     NO_ACCOUNT,
     /// The order has expired, or the CA has forgotten it.
     NO_ORDER,
-    /// The order has failed, as a rule because its challenge did.
+    /// The order has failed, usually because its challenge did.
     INVALID
   }
 

@@ -36,18 +36,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Takes the steps toward a certificate. Each step reads the state, may call the CA, and commits at
-/// most once, so that any leader can take the next. The only key that an order is ever finalized
-/// with is the one that was committed with its URL. Thread-safe.
+/// most once, so that any leader can take the next step. An order is only ever finalized with the
+/// key that was committed with its URL. Thread-safe.
 final class AcmeOrderSteps {
   private static final Logger LOG = LoggerFactory.getLogger(AcmeOrderSteps.class);
 
-  /// How long the nodes get to confirm a challenge. One that is stuck must not stop all renewals.
+  /// How long the nodes get to confirm a challenge. A stuck node must not stop all renewals.
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
-  /// How long the nodes get to connect to a new leader, which can wait only for connected ones.
+  /// How long the nodes get to connect to a new leader, which can wait only for connected nodes.
   static final Duration RECONNECT = Duration.ofSeconds(5);
 
-  /// A CA may lose a request to check a challenge.
+  /// The time after which a challenge check is requested again, since a CA may lose the request.
   private static final Duration TRIGGER_AGAIN = Duration.ofMinutes(2);
 
   private final ClusterStore store;
@@ -96,7 +96,7 @@ final class AcmeOrderSteps {
     return Pem.encode(CertificateRequest.newKeyPair().getPrivate());
   }
 
-  /// One step of one host.
+  /// One step for one host name.
   private final class Step {
     private final AcmeSchedule schedule;
     private final Certificate certificate;
@@ -146,7 +146,7 @@ final class AcmeOrderSteps {
       commit(renews ? _ -> {} : this::countOrder, it -> it.setOrder(placed));
     }
 
-    /// The order once the CA has answered. An outage that is over does not lengthen later pauses.
+    /// Returns the order after the CA has answered. A past outage does not lengthen later pauses.
     private CertificateOrder.Builder answered() {
       var next = order.toBuilder();
       return order.getProblem().startsWith(AcmeErrorText.UNAVAILABLE)
@@ -260,8 +260,8 @@ final class AcmeOrderSteps {
       commit(_ -> {}, edit);
     }
 
-    /// Commits edits to the account and to the certificate, unless what the step has read of them
-    /// is outdated. Other changes of their objects don't matter.
+    /// Commits edits to the account and to the certificate, unless the parts that the step has read
+    /// are outdated. Other changes of their objects don't matter.
     private void commit(
         Consumer<AcmeAccount.Builder> accountEdit, Consumer<Certificate.Builder> edit)
         throws ExecutionException, InterruptedException {

@@ -40,9 +40,9 @@ public final class AcmeReconciler extends LeaderThread {
   private final Proxies proxies;
   private final InstantSource clock;
 
-  /// What the nodes that serve routes have applied.
+  /// Tracks which state the nodes that serve routes have applied.
   public interface Confirmations {
-    /// Waits until the connected ones serve the state at `index`; returns those that don't in time.
+    /// Waits until the connected nodes serve the state at `index`, and returns those that time out.
     List<String> await(long index, Duration patience) throws InterruptedException;
   }
 
@@ -87,7 +87,7 @@ public final class AcmeReconciler extends LeaderThread {
           } else if (next == null) {
             LockSupport.park();
           } else {
-            // The machine's clock may jump.
+            // The host's clock may jump.
             var wake = next.isBefore(now.plusSeconds(60)) ? next : now.plusSeconds(60);
             pause(Duration.between(now, wake));
           }
@@ -105,7 +105,7 @@ public final class AcmeReconciler extends LeaderThread {
           || a.objects(Kinds.CLUSTER) != b.objects(Kinds.CLUSTER);
     }
 
-    /// Returns when more is due; null for never.
+    /// Starts the due steps, and returns when the next is due, or null for never.
     private @Nullable Instant startDue(ClusterState state, Instant now) {
       var schedule = AcmeSchedule.of(state, now);
       var free = AT_ONCE - Collections.frequency(held.values(), RUNNING);
@@ -128,7 +128,7 @@ public final class AcmeReconciler extends LeaderThread {
       try {
         again = steps.take(id);
       } catch (AcmeFailure | ExecutionException | StoreException failed) {
-        // Holding the place keeps thousands of hosts from flooding a CA in trouble, and the log.
+        // Holding the slot keeps thousands of host names from flooding a failing CA and the log.
         pause(Duration.ofSeconds(1));
       } catch (InterruptedException ended) {
         Thread.currentThread().interrupt();

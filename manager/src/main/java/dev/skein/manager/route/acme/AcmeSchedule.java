@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What is due at the CA, and when. It follows from the state and the time alone.
+/// The steps that are due at the CA, and their times. Depends only on the state and the time.
 ///
 /// @param config with its directory's default
 /// @param settings a digest of `config`
@@ -28,7 +28,7 @@ record AcmeSchedule(
   /// @param next when something else becomes due; null for never
   record Due(List<String> ids, @Nullable Instant next) {}
 
-  /// Null unless the operator has agreed to the CA's terms.
+  /// Returns the schedule, or null unless the operator has agreed to the CA's terms.
   static @Nullable AcmeSchedule of(ClusterState state, Instant now) {
     var cluster = state.cluster();
     if (cluster == null || !cluster.getSpec().getRouting().getAcme().getAgreeTerms()) {
@@ -74,7 +74,7 @@ record AcmeSchedule(
     return 2 + order.getFailures();
   }
 
-  /// When the certificate's next step is due; null for never.
+  /// Returns when the certificate's next step is due, or null for never.
   @Nullable Instant dueAt(Certificate certificate) {
     if (certificate.getSpec().getSource() != RouteTls.ROUTE_TLS_ACME
         || certificate.hasUnusedSince()) {
@@ -87,13 +87,13 @@ record AcmeSchedule(
     }
     var mended = !order.getSettings().isEmpty() && !order.getSettings().equals(settings);
     var at = mended ? now : Times.instant(order.getNextAttemptAt());
-    // A host without a problem is due once, to be told that it waits.
+    // A host name without a problem is due once, to record that it waits.
     return isPaced(certificate) && !order.getProblem().isEmpty()
         ? AcmeBackoff.later(at, turn())
         : at;
   }
 
-  /// The state of ordering at this directory.
+  /// Returns the state of the certificate's order at this directory.
   CertificateOrder order(Certificate certificate) {
     return certificate.getOrder().getDirectory().equals(config.getDirectory())
         ? certificate.getOrder()
@@ -118,7 +118,7 @@ record AcmeSchedule(
     return !isIssued(certificate) && order(certificate).getUrl().isEmpty();
   }
 
-  /// When the next such order may be placed.
+  /// Returns when the next order that counts toward the CA's limit may be placed.
   Instant turn() {
     return Times.instant(account.getPacedUntil()).minus(AcmeBackoff.BURST);
   }

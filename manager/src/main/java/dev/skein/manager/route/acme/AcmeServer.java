@@ -25,16 +25,16 @@ interface AcmeServer {
   /// Asks for the certificate of an order that is [Ready], for this key.
   void finish(AcmeAccount account, String order, String key) throws AcmeFailure;
 
-  /// When to renew the chain (RFC 9773); empty if the CA gives no hints.
+  /// Returns when to renew the chain (RFC 9773), or empty if the CA gives no hints.
   Optional<Hint> hint(String chain) throws AcmeFailure;
 
   sealed interface Progress {}
 
-  /// The CA has no result of this challenge.
+  /// A challenge for which the CA has no result yet.
   record Challenge(String token, String keyAuthorization, @Nullable Instant retryAt)
       implements Progress {}
 
-  /// The CA is at work.
+  /// The CA is still processing the order.
   record Processing(@Nullable Instant retryAt) implements Progress {}
 
   record Ready() implements Progress {}

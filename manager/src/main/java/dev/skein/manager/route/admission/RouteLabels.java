@@ -10,13 +10,13 @@ import dev.skein.proto.v1.ServiceSpec;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Makes routes of the labels `skein.route` and `skein.route.NAME`, for clients that know no
+/// Creates routes from the labels `skein.route` and `skein.route.NAME`, for clients that don't know
 /// routes.
 public final class RouteLabels {
   private RouteLabels() {}
 
-  /// The spec with the routes of its labels, and with the ports for all its routes. A label that
-  /// made no route when it was set stays a mere label until it changes.
+  /// Returns the spec with the routes of its labels, and with the ports for all its routes. A label
+  /// that made no route when it was set stays a plain label until it changes.
   ///
   /// @param level the cluster's feature level
   /// @param before the default instance for a new service
@@ -40,7 +40,7 @@ public final class RouteLabels {
     return RoutePorts.assigned(before, spec.toBuilder().clearRoutes().addAllRoutes(routes).build());
   }
 
-  /// As [#applied], for a spec that admission has yet to judge.
+  /// Works like [#applied], for a spec that admission has yet to validate.
   public static ServiceSpec expected(int level, ServiceSpec before, ServiceSpec spec) {
     try {
       return applied(level, before, spec, new ArrayList<>());

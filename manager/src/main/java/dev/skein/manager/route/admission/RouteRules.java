@@ -31,7 +31,7 @@ public final class RouteRules {
 
   private RouteRules() {}
 
-  /// The rules that need no cluster.
+  /// Checks the rules that need no cluster state.
   public static void check(ServiceSpec spec) throws Rejection {
     SpecLimits.checkCount(spec.getRoutesCount(), "routes", SpecLimits.ROUTES);
     var addresses = new HashMap<String, Route>();
@@ -60,7 +60,7 @@ public final class RouteRules {
         SpecLimits.PORTS);
   }
 
-  /// Checks the service's routes and published ports against those of the others.
+  /// Checks the service's routes and published ports against those of other services.
   public static void check(ClusterState state, String id, ServiceSpec spec) throws Rejection {
     var config = ClusterRoutes.config(state);
     for (var port : spec.getEndpointSpec().getPortsList()) {
@@ -101,7 +101,7 @@ public final class RouteRules {
     }
   }
 
-  /// The name of a service that has routes once this one has its spec; null if there is none.
+  /// Returns the name of a service that has routes once this service has its spec, or null.
   private static @Nullable String anyOwner(ClusterState state, String id, ServiceSpec spec) {
     return ClusterRoutes.ownerIds(state).stream()
         .filter(each -> !each.equals(id))

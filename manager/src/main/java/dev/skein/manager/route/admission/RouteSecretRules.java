@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /// or a password file.
 public final class RouteSecretRules {
 
-  /// The clock of the machine that has just made a certificate may be ahead.
+  /// The allowed clock skew: the host that has just made a certificate may be ahead.
   private static final Duration CLOCK_SLACK = Duration.ofMinutes(5);
 
   private static final int HOSTS_SHOWN = 3;
@@ -42,8 +42,8 @@ public final class RouteSecretRules {
     return route.getCertificateSecret().equals(secret) || route.getBasicAuthSecret().equals(secret);
   }
 
-  /// Checks the routes that a service gets. Those that it keeps never stand in the way of an
-  /// update, and neither does a certificate's age: a rollback may need it.
+  /// Checks a service's new routes. Routes that it keeps never block an update, and neither does a
+  /// certificate's age: a rollback may need that certificate.
   ///
   /// @return warnings
   public static List<String> check(

@@ -18,14 +18,14 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// What has to change so that the state has one certificate for each name that routes use. A pure
-/// function of the state and the time: it makes no keys.
+/// The changes that give the state one certificate for each name that routes use. A pure function
+/// of the state and the time: it makes no keys.
 ///
 /// @param steps removals first, which make room
 /// @param wakeAt when there is more to do without a change of the state; null for never
 record CertificatePlan(List<Step> steps, @Nullable Instant wakeAt) {
 
-  /// Most unused certificates that are kept.
+  /// The maximum number of unused certificates that are kept.
   static final int KEPT_MAX = Limits.CERTIFICATES - Limits.ROUTES;
 
   static final Duration ORDER_KEPT = Duration.ofDays(1);
@@ -34,9 +34,9 @@ record CertificatePlan(List<Step> steps, @Nullable Instant wakeAt) {
     REMOVE,
     /// Stores the certificate as it is.
     STORE,
-    /// Stores it with a chain from the cluster's own authority.
+    /// Stores the certificate with a chain from the cluster's own authority.
     ISSUE,
-    /// Stores it with the chain of its secret.
+    /// Stores the certificate with the chain from its secret.
     READ_SECRET
   }
 
@@ -66,7 +66,7 @@ record CertificatePlan(List<Step> steps, @Nullable Instant wakeAt) {
     return new CertificatePlan(steps, wakeAt);
   }
 
-  /// The sources by name. The state's names ignore case.
+  /// Returns the certificates' sources by name. The state's names ignore case.
   private static Map<String, RouteTls> wanted(ClusterState state) {
     var wanted = new TreeMap<String, RouteTls>(String.CASE_INSENSITIVE_ORDER);
     for (var route : RouteReferences.all(state)) {
@@ -78,7 +78,7 @@ record CertificatePlan(List<Step> steps, @Nullable Instant wakeAt) {
     return wanted;
   }
 
-  /// Removes or marks the unused certificates, and returns when the next one goes.
+  /// Removes or marks the unused certificates, and returns when the next removal is due.
   private static @Nullable Instant sweep(
       ClusterState state, Map<String, RouteTls> wanted, Instant now, List<Step> steps) {
     var unused =
@@ -121,7 +121,7 @@ record CertificatePlan(List<Step> steps, @Nullable Instant wakeAt) {
           : Action.READ_SECRET;
     }
     if (issued.getSource() == RouteTls.ROUTE_TLS_INTERNAL) {
-      // One from the future was issued by a leader with a wrong clock.
+      // A certificate from the future was issued by a leader with a wrong clock.
       var isDue =
           !now.isBefore(Times.instant(issued.getRenewAt()))
               || now.isBefore(Times.instant(issued.getNotBefore()));

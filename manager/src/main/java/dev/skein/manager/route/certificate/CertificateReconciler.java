@@ -40,7 +40,7 @@ public final class CertificateReconciler extends LeaderThread {
   /// Serialized bytes after which a batch is committed: about 200 certificates.
   private static final int BATCH_BYTES = Limits.BYTES_PER_SET / 4;
 
-  /// The longest wait for a time, because the clock may jump.
+  /// The longest timed wait, because the clock may jump.
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
 
   private static final Duration RETRY = Duration.ofMillis(100);
@@ -95,7 +95,7 @@ public final class CertificateReconciler extends LeaderThread {
                                 && !commit.after().objects(Kinds.CERTIFICATE).isEmpty()));
   }
 
-  /// Takes all steps that are due, and returns when to look again; null for after a change.
+  /// Takes all due steps, and returns when to check again, or null to wait for a change.
   @Nullable Instant look() throws InterruptedException {
     var state = store.state();
     var needs = CertificatePlan.of(state, clock.instant());

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 
 /// Lists the routes with their replicas and certificates. Pure.
 public final class RouteListing {
-  /// With the longest names and problems, a page stays below 1 MiB.
+  /// The routes per page. Even with the longest names and problems, a page stays below 1 MiB.
   private static final int PAGE_ROUTES = 100;
 
   private RouteListing() {}

@@ -23,7 +23,8 @@ import java.util.stream.Stream;
 
 /// Says why routes are not served, or have no certificate that lasts. Pure.
 public final class RouteProblems {
-  /// Most nodes, and most certificates, that are explained; the rest are only counted.
+  /// The maximum number of nodes, and of certificates, that are explained. The rest are only
+  /// counted.
   private static final int SHOWN_MAX = 10;
 
   private RouteProblems() {}
@@ -38,7 +39,7 @@ public final class RouteProblems {
         .toList();
   }
 
-  /// The nodes' problems, which may be the cause of the others, and then the certificates'.
+  /// Returns the nodes' problems, which may cause the others, and then the certificates' problems.
   public static List<Problem> of(ClusterState state, List<Route> routes, Instant now) {
     if (routes.isEmpty()) {
       return List.of();

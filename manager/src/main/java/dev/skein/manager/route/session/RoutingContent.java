@@ -26,8 +26,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// What every serving node holds: the settings, and the certificates and password files that routes
-/// use. A commit costs only what it changes. Not thread-safe.
+/// The data that every serving node holds: the settings, and the certificates and password files
+/// that routes use. A commit's cost depends only on what it changes. Not thread-safe.
 final class RoutingContent {
 
   /// The entries of one kind, with the number of routes that use each name.
@@ -89,7 +89,7 @@ final class RoutingContent {
         .build();
   }
 
-  /// Follows a commit, and returns what is new or changed.
+  /// Applies a commit, and returns the new or changed entries.
   List<RoutingUpdate> committed(Commit commit) {
     var state = commit.after();
     var update = new RoutingUpdateBuilder();
@@ -160,7 +160,7 @@ final class RoutingContent {
     if (certificate != null) {
       var served = served(certificate.getIssued()).setName(name);
       if (name.equals(ApiPortSettings.settings(state).getRoute())) {
-        // Only managers end its TLS. The nodes answer its challenges.
+        // Only managers terminate TLS for the API's route. The nodes answer its challenges.
         served.clearChain().clearKey();
       }
       if (certificate.getSpec().getSource() == RouteTls.ROUTE_TLS_ACME) {
@@ -180,7 +180,7 @@ final class RoutingContent {
     }
   }
 
-  /// All of it, for a node that begins to serve.
+  /// Returns the whole content, for a node that begins to serve.
   List<RoutingUpdate> complete() {
     var update = new RoutingUpdateBuilder();
     update.room(0).setComplete(true).setConfig(config);
@@ -196,7 +196,7 @@ final class RoutingContent {
     return update.finish();
   }
 
-  /// Drops what no route uses, and returns the removals.
+  /// Drops the entries that no route uses, and returns the removals.
   List<RoutingUpdate> dropUnused() {
     var update = new RoutingUpdateBuilder();
     certificates

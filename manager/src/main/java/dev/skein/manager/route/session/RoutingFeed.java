@@ -59,7 +59,7 @@ public final class RoutingFeed implements NodeFeed {
     content = new RoutingContent(from);
   }
 
-  /// Sends a node all that it needs, and the changes from now on. An older program gets nothing.
+  /// Sends a node the whole content, and the changes from now on. An older release gets nothing.
   @Override
   public void opened(String nodeId, int featureLevel) {
     if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
@@ -84,7 +84,7 @@ public final class RoutingFeed implements NodeFeed {
     tell(nodeId, content.complete());
   }
 
-  /// The level is the session's, as for the mesh's table: the stored one may lag behind.
+  /// Uses the session's feature level, as the mesh's table does, because the stored level may lag.
   private boolean serves(String nodeId) {
     var node = state.node(nodeId);
     return node != null && ClusterRoutes.isChosen(state, node);
@@ -105,7 +105,7 @@ public final class RoutingFeed implements NodeFeed {
     }
   }
 
-  /// Sends what a commit adds or changes. Must come before the mesh's update.
+  /// Sends the entries that a commit adds or changes. Must come before the mesh's update.
   @Override
   public void committed(Commit commit) {
     state = commit.after();
@@ -145,7 +145,7 @@ public final class RoutingFeed implements NodeFeed {
     unsettled.clear();
   }
 
-  /// Takes a node's confirmation of an index, unless the node was not sent that index yet.
+  /// Records a node's confirmation of an index, unless the node was not sent that index yet.
   @Override
   public void received(String nodeId, AgentMessage message) {
     var index = message.getRoutingApplied().getIndex();

@@ -16,7 +16,7 @@ final class RoutingUpdateBuilder {
   private int bytes;
   private boolean isEmpty = true;
 
-  /// The part to add so many bytes to.
+  /// Returns the part that has room for `more` bytes.
   RoutingUpdate.Builder room(int more) {
     if (bytes >= PART_BYTES) {
       parts.add(part.setMore(true).build());
@@ -28,7 +28,7 @@ final class RoutingUpdateBuilder {
     return part;
   }
 
-  /// No parts if nothing was added.
+  /// Returns the parts, or none if nothing was added.
   List<RoutingUpdate> finish() {
     if (!isEmpty) {
       parts.add(part.build());

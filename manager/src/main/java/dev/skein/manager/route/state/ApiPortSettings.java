@@ -20,7 +20,7 @@ public final class ApiPortSettings {
     return cluster == null ? ApiSettings.getDefaultInstance() : cluster.getSpec().getApi();
   }
 
-  /// The route, if there is one, with the certificate that any route of its host would get.
+  /// Returns the API's route, if any, with the certificate that any route of its host would get.
   public static List<Route> routes(ApiSettings api) {
     return api.getRoute().isEmpty()
         ? List.of()
@@ -38,7 +38,7 @@ public final class ApiPortSettings {
     return state.nodes().values().stream().filter(Node::hasManagerStatus).toList();
   }
 
-  /// `HOST:PORT` for clients to try: first those that outlast a change of managers.
+  /// Returns the `HOST:PORT`s for clients to try, first those that outlast a change of managers.
   public static List<String> addresses(ClusterState state) {
     var api = settings(state);
     if (api.getPort() == 0) {
@@ -56,7 +56,7 @@ public final class ApiPortSettings {
     return addresses.stream().distinct().toList();
   }
 
-  /// `HOST:PORT`, with brackets around an IPv6 address.
+  /// Formats `HOST:PORT`, with brackets around an IPv6 address.
   public static String address(String host, int port) {
     return (host.contains(":") ? "[" + host + "]" : host) + ":" + port;
   }

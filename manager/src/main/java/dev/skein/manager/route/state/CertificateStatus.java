@@ -17,7 +17,7 @@ import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
 import org.jspecify.annotations.Nullable;
 
-/// How it stands with the certificate of a route, in words for the operator.
+/// The status of a route's certificate, in words for the operator.
 ///
 /// @param issued from the source that the route asks for, so never an interim one
 /// @param brief for a column
@@ -28,14 +28,14 @@ public record CertificateStatus(
   /// The alert `SkeinRouteCertificateExpiring` has the same rule.
   private static final Duration NOTICE_MAX = Duration.ofDays(30);
 
-  /// The worst comes first.
+  /// A certificate's health, worst first.
   public enum Health {
     FAILED,
     AT_RISK,
     WELL
   }
 
-  /// What keeps a certificate from being issued or replaced.
+  /// The reason why a certificate can't be issued or replaced.
   ///
   /// @param isFault false if waiting is enough
   private record Cause(boolean isFault, String brief, String words) {}

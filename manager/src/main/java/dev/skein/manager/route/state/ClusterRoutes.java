@@ -81,7 +81,7 @@ public final class ClusterRoutes {
       return "route %s is already in use by service '%s' (%s)"
           .formatted(Routes.address(route), owner.getSpec().getName(), owner.getId());
     }
-    // The routes of a host agree, so one of them speaks for all.
+    // The routes of a host agree, so checking one of them is enough.
     var other =
         state.claims().valuesWithPrefix(Claims.route(route.getHost(), "")).stream()
             .filter(id -> !id.equals(serviceId))
@@ -91,7 +91,7 @@ public final class ClusterRoutes {
     return other == null ? null : disagreement(route, other.getSpec());
   }
 
-  /// Why the route can't share its host with the routes of a spec; null if it can.
+  /// Returns why the route can't share its host with the routes of a spec, or null if it can.
   public static @Nullable String disagreement(Route route, ServiceSpec spec) {
     for (var other : spec.getRoutesList()) {
       if (other.getHost().equals(route.getHost()) && !tls(other).equals(tls(route))) {
@@ -132,7 +132,7 @@ public final class ClusterRoutes {
     return null;
   }
 
-  /// What keeps a service from having the route now; null if nothing does.
+  /// Returns the obstacle that keeps a service from having the route now, or null if there is none.
   public static @Nullable String obstacle(ClusterState state, String serviceId, Route route) {
     return isEmpty(state)
         ? publisher(state, config(state), serviceId)

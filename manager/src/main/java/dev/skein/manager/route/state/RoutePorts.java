@@ -15,12 +15,12 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 
-/// The ports that tasks have for routes alone.
+/// The ports that tasks have only for routes.
 public final class RoutePorts {
   private RoutePorts() {}
 
-  /// The spec with its route ports. They stay as they are while the tasks can stay, so that
-  /// removing a route replaces no task.
+  /// Returns the spec with its route ports. The ports are unchanged while the tasks can stay, so
+  /// that removing a route replaces no task.
   public static ServiceSpec assigned(ServiceSpec before, ServiceSpec spec) {
     var present = before.getEndpointSpec().getRoutePortsList();
     var needed = needed(spec);
@@ -33,7 +33,7 @@ public final class RoutePorts {
     return with(spec, needed);
   }
 
-  /// A port in host mode does not count: its task stops without waiting for the mesh.
+  /// A port in host mode does not count, because its task stops without waiting for the mesh.
   private static List<Integer> needed(ServiceSpec spec) {
     var needed = new LinkedHashSet<Integer>();
     spec.getRoutesList().forEach(route -> needed.add(route.getTargetPort()));
@@ -54,8 +54,8 @@ public final class RoutePorts {
     return changed.build();
   }
 
-  /// A route's port as a node is asked for it. The node closes a port with an address to all but
-  /// the members, so that no client gets past TLS and authentication.
+  /// Returns a route's port as it is requested from a node. The node closes a port with an address
+  /// to all but the members, so that no client gets past TLS and authentication.
   public static PortConfig of(int target) {
     return PortConfig.newBuilder()
         .setName(Routes.PORT_NAME)
@@ -66,8 +66,7 @@ public final class RoutePorts {
         .build();
   }
 
-  /// By the present target ports of the service's routes, those that they had for an earlier
-  /// revision.
+  /// Maps the current target ports of the service's routes to those of an earlier revision.
   public static Map<Integer, Integer> formerTargets(Service service, SpecRevision revision) {
     var byAddress = new HashMap<String, Integer>();
     revision

@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Which routes need their certificates and secrets.
+/// Finds the routes that need their certificates and secrets.
 public final class RouteReferences {
 
   private RouteReferences() {}

@@ -9,7 +9,7 @@ public final class CertificateValidity {
 
   private CertificateValidity() {}
 
-  /// Why `certificate` is not valid at `now`, as a sentence without a full stop; null if valid.
+  /// Returns why `certificate` is not valid at `now`, without a full stop, or null if it is valid.
   public static @Nullable String objection(X509Certificate certificate, Instant now) {
     var from = certificate.getNotBefore().toInstant();
     var until = certificate.getNotAfter().toInstant();

@@ -27,8 +27,8 @@ public final class ContainerRules {
 
   private ContainerRules() {}
 
-  /// The spec without the empty settings that Docker's clients send. They would replace tasks for
-  /// nothing, and keep them from older nodes.
+  /// Returns the spec without the empty settings that Docker's clients send. These would replace
+  /// tasks for nothing, and keep the tasks off older nodes.
   public static ServiceSpec withoutEmptySettings(ServiceSpec spec) {
     var tidy = spec.toBuilder();
     var task = tidy.getTaskTemplateBuilder();
@@ -52,7 +52,7 @@ public final class ContainerRules {
       }
     }
     if (task.getResources().getLimits().getPids() == -1) {
-      // Docker's other way to write "unlimited".
+      // This is Docker's other way to write "unlimited".
       task.getResourcesBuilder().getLimitsBuilder().clearPids();
     }
     if (task.getLogDriver().getSerializedSize() == 0) {
@@ -81,7 +81,7 @@ public final class ContainerRules {
       case CONTAINER -> checkContainer(spec);
       case VM -> VmRules.check(spec);
       case PROCESS -> checkProcess(task.getContainerSpec());
-      // With this case the compiler requires one for each runtime.
+      // This case makes the compiler require a case for each runtime.
       case null -> throw new AssertionError();
     }
     if (runtime != RuntimeKind.VM) {
@@ -137,7 +137,7 @@ public final class ContainerRules {
     }
   }
 
-  /// Settings that are stored but have no effect.
+  /// Returns warnings about settings that are stored but have no effect.
   static List<String> warnings(TaskSpec task) {
     var driver = task.getLogDriver();
     if (!LOG_DRIVERS.contains(driver.getName())) {

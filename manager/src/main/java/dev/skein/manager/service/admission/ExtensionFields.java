@@ -20,7 +20,7 @@ public final class ExtensionFields {
 
   private ExtensionFields() {}
 
-  /// `given`, with unset non-Docker fields copied from `before`.
+  /// Returns `given`, with unset non-Docker fields copied from `before`.
   @SuppressWarnings("unchecked")
   public // A builder builds the type that it came from.
   static <M extends Message> M kept(M before, M given) {
@@ -75,8 +75,8 @@ public final class ExtensionFields {
     }
   }
 
-  /// Docker's client reorders ports, so a port is known by its numbers and protocol. One that takes
-  /// the place of a port with an address gets that address: `docker stack deploy` drops it from the
+  /// Docker's client reorders ports, so a port is known by its numbers and protocol. A port that
+  /// replaces a port with an address gets that address: `docker stack deploy` drops it from the
   /// file, and the port must not open to everyone.
   private static void keepPorts(List<PortConfig> before, List<PortConfig.Builder> given) {
     var gone = new ArrayList<>(before);
@@ -102,7 +102,7 @@ public final class ExtensionFields {
     }
   }
 
-  /// How many of target and published port are the same; none if the protocols differ.
+  /// Counts the matches among the target and published port. Returns 0 if the protocols differ.
   private static int sharedNumbers(PortConfig one, PortConfig other) {
     return Ports.protocol(one) != Ports.protocol(other)
         ? 0

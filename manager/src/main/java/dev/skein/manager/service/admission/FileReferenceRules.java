@@ -17,10 +17,10 @@ import java.util.regex.Pattern;
 
 /// Validates a service's references to secrets and configs.
 public final class FileReferenceRules {
-  /// Most references of a task; in a container each is a mount.
+  /// The maximum number of references of a task. In a container, each is a mount.
   public static final int REFERENCES_MAX = 256;
 
-  /// Linux's limit for one part of a path, here for all of it.
+  /// Linux's limit for one path component, applied here to the whole path.
   private static final int TARGET_BYTES = 255;
 
   private static final Pattern OWNER = Pattern.compile("[0-9]{0,9}");

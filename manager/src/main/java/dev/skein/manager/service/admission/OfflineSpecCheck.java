@@ -10,12 +10,13 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VmSpec;
 import java.util.Optional;
 
-/// The rules that need no cluster, for a client that can tell its user the line of a mistake.
+/// Checks the rules that need no cluster, for a client that can tell its user the line of a
+/// mistake.
 public final class OfflineSpecCheck {
-  /// A secret's data must be smaller.
+  /// A secret's data must be smaller than this.
   public static final int SECRET_BYTES = 500 << 10;
 
-  /// A config's data must be smaller.
+  /// A config's data must be smaller than this.
   public static final int CONFIG_BYTES = 1_000 << 10;
 
   /// Maximum number of services in a stack.
@@ -23,7 +24,7 @@ public final class OfflineSpecCheck {
 
   private OfflineSpecCheck() {}
 
-  /// The first reason for which managers would refuse a spec.
+  /// Returns the first reason for which managers would refuse a spec.
   public static Optional<String> problem(ServiceSpec spec) {
     return problemOf(
         () ->
@@ -32,12 +33,12 @@ public final class OfflineSpecCheck {
                     Features.PROGRAM, ServiceSpec.getDefaultInstance(), tidied(spec))));
   }
 
-  /// The same for some settings of a virtual machine.
+  /// Returns the first reason for which managers would refuse some settings of a VM.
   public static Optional<String> problem(VmSpec vm) {
     return problemOf(() -> VmRules.check(vm));
   }
 
-  /// The same for a disk of a virtual machine.
+  /// Returns the first reason for which managers would refuse a VM's disk.
   public static Optional<String> problem(MountSpec disk) {
     return problemOf(() -> VmRules.checkDisk(disk));
   }

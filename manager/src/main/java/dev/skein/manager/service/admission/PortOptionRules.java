@@ -74,7 +74,8 @@ final class PortOptionRules {
     }
   }
 
-  /// A warning for each address of an ingress port that no node reports. Nodes may have others.
+  /// Returns a warning for each address of an ingress port that no node reports. Nodes may have
+  /// unreported addresses.
   static List<String> warnings(ClusterState state, List<PortConfig> ports) {
     return ports.stream()
         .filter(port -> !ServicePorts.isHostMode(port))

@@ -14,8 +14,8 @@ import java.util.Map;
 public final class RelativeBindMounts {
   private RelativeBindMounts() {}
 
-  /// `given` with the running mounts that stand for its own, and without the origins of mounts that
-  /// are not shipped.
+  /// Returns `given` with the running mounts that correspond to its own, and without the origins of
+  /// mounts that are not shipped.
   ///
   /// @param fromDocker whether the client can't ship; one that can means a bind when it sends one
   /// @param warnings gets one for each mount that stays
@@ -75,7 +75,7 @@ public final class RelativeBindMounts {
     return Mounts.type(mount) == MountType.MOUNT_TYPE_BIND && isSamePath(mount.getSource(), source);
   }
 
-  /// Apart from slashes at the end, which only one of the clients keeps.
+  /// Compares paths, ignoring trailing slashes, which only one of the clients keeps.
   private static boolean isSamePath(String one, String other) {
     return Arrays.equals(one.split("/", 0), other.split("/", 0));
   }

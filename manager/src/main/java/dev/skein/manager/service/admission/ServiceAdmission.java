@@ -56,7 +56,7 @@ import java.util.List;
 /// Validates changes to services. Specs are stored as the user wrote them, with their
 /// [ServiceCounts].
 public final class ServiceAdmission {
-  /// The logins of cloud registries take up to 4 KB.
+  /// The maximum size of a login. Those of cloud registries take up to 4 KB.
   private static final int AUTH_BYTES_MAX = 16 << 10;
 
   private ServiceAdmission() {}
@@ -173,14 +173,14 @@ public final class ServiceAdmission {
   /// Leaves room in the object for the planners, which add ports and update messages: the log must
   /// never refuse their changes.
   private static void checkRoom(Service before, Service service) throws Rejection {
-    // The endpoint will hold the ports twice, as asked and as allocated; after a rollback, the
-    // previous ones.
+    // The endpoint will hold the ports twice, as asked and as allocated. A rollback restores the
+    // previous ports.
     var ports =
         Math.max(
             service.getSpec().getEndpointSpec().getSerializedSize(),
             service.getPreviousSpec().getEndpointSpec().getSerializedSize());
     var growth = 2 * Math.max(0, ports - service.getEndpoint().getSpec().getSerializedSize());
-    // A new revision leaves more, so that a full service can still be scaled.
+    // A new revision must leave more room, so that a full service can still be scaled.
     var spare =
         (service.getRevisionsCount() > before.getRevisionsCount() ? 2 : 1) * SpecLimits.SPEC_BYTES;
     if (service.getSerializedSize() + growth + spare > Limits.BYTES_PER_OBJECT) {
@@ -345,7 +345,7 @@ public final class ServiceAdmission {
     if (sameRevision
         && UpdateStates.isRollingBack(service)
         && !spec.getRollbackConfig().equals(service.getSpec().getRollbackConfig())) {
-      // As an update it would ignore the new options.
+      // Treated as an update, this change would ignore the new rollback options.
       return updated.setUpdateStatus(rollbackStarted("rollback with changed options", now)).build();
     }
     var watched =
@@ -356,8 +356,8 @@ public final class ServiceAdmission {
     return watched ? updated.build() : updated.clearUpdateStatus().build();
   }
 
-  /// The service with new versions of secrets or configs. A job does not run again for them: its
-  /// next tasks get them.
+  /// Returns the service with new versions of secrets or configs. A job does not run again for
+  /// them: its next tasks get them.
   public static Service rotated(ClusterState state, Service service, TaskSpec task, Instant now)
       throws Rejection {
     var spec = service.getSpec().toBuilder().setTaskTemplate(task).build();

@@ -30,7 +30,7 @@ final class ServiceNetworkRules {
 
   private ServiceNetworkRules() {}
 
-  /// The spec with its networks named by their ids.
+  /// Returns the spec with its networks named by their ids.
   static ServiceSpec resolved(ClusterState state, ServiceSpec spec) throws Rejection {
     if (NetworkCatalog.needsIngress(spec) && NetworkCatalog.ingress(state) == null) {
       throw precondition(

@@ -14,8 +14,8 @@ import dev.skein.proto.v1.TaskSpec;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Settings that probably don't do what the user means. Docker accepts them and stack files have
-/// them, so they get a warning instead of a refusal.
+/// Warns about settings that probably don't do what the user means. Docker accepts them and stack
+/// files have them, so they are not refused.
 final class SpecWarnings {
   private SpecWarnings() {}
 

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Decides the number of replicas of autoscaled services, from the state, measurements and the
 /// time. It has no clock and no thread. It only remembers a service's recent recommendations, and a
-/// new leader does well without: until it has watched for long enough, it only adds replicas. Owned
-/// by one thread.
+/// new leader can do without them: until it has watched for long enough, it only adds replicas.
+/// Owned by one thread.
 public final class AutoscaleCore {
   private final Map<String, Watched> services = new HashMap<>();
 

@@ -52,7 +52,7 @@ public final class Autoscaler extends LeaderThread {
         mutations.commit(mutation);
         LOG.info("service {} {}", mutation.serviceId(), mutation.message());
       } catch (StatusException refused) {
-        // Decided again on the newer state.
+        // The next decision uses the newer state.
         LOG.debug(
             "service {} was not {}: {}",
             mutation.serviceId(),

@@ -10,15 +10,15 @@ import org.jspecify.annotations.Nullable;
 /// @param replicas within the service's bounds
 /// @param why the reason, to follow "from 2 to 5 replicas: "
 record Recommendation(long replicas, String why) {
-  /// Don't scale within 10 % of the target. Kubernetes' value, as is the rule that the number of
-  /// replicas is the load divided by the target.
+  /// The tolerance around the target, within which nothing is scaled. This value is Kubernetes', as
+  /// is the rule that the number of replicas is the load divided by the target.
   static final double TOLERANCE = 0.1;
 
   /// A service at most doubles at once, or grows by this number if that is more: one wrong sample
   /// must not flood the cluster.
   static final long STEP_MIN = 4;
 
-  /// The recommendation; null without measurements to base it on.
+  /// Returns the recommendation, or null if there are no measurements.
   ///
   /// @param present the replicas that the service asks for now
   static @Nullable Recommendation of(Autoscale spec, long present, ScalingMetrics demand) {

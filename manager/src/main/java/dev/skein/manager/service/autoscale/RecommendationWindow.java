@@ -37,7 +37,7 @@ final class RecommendationWindow {
     var down = Defaults.autoscaleDownDelay(spec);
     add(recommended.replicas(), now, up.compareTo(down) > 0 ? up : down);
     if (present == 0) {
-      // A client may be waiting, and the mesh does not hold it for long.
+      // A client may be waiting, and the mesh does not hold its connection for long.
       return recommended.replicas();
     }
     var sinceUp = since(now.minus(up));
@@ -48,7 +48,7 @@ final class RecommendationWindow {
     return sinceDown != null && sinceDown.most < present ? sinceDown.most : present;
   }
 
-  /// No recommendation is possible now, so the window begins anew.
+  /// Restarts the window, because no recommendation is possible now.
   void interrupt() {
     runs.clear();
   }
@@ -82,8 +82,8 @@ final class RecommendationWindow {
     return all.next();
   }
 
-  /// All recommendations since a time, merged; each one holds until the next. Null when they do not
-  /// reach back that far.
+  /// Merges all recommendations since a time; each holds until the next. Returns null if they do
+  /// not reach back that far.
   private @Nullable Run since(Instant from) {
     Run all = null;
     for (var run : runs) {

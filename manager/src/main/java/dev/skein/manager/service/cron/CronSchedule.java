@@ -68,7 +68,7 @@ public final class CronSchedule {
 
   private static final int KNOWN_MAX = 1_000;
 
-  // Parsed schedules: parsing takes a hundred times as long as finding a due time.
+  // The cache of parsed schedules. Parsing takes a hundred times as long as finding a due time.
   private static final Map<Key, CronSchedule> KNOWN = new ConcurrentHashMap<>();
 
   private final DaylightSavingRules times;

@@ -32,7 +32,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// Says whether a service, a job or an update has converged, and why not. Depends only on the
-/// replicated state and the time. It counts the tasks, and [ConvergenceRules] judge them.
+/// replicated state and the time. This class counts the tasks, and [ConvergenceRules] judges them.
 public final class Convergence {
   private final ClusterState state;
   private final Service service;
@@ -112,7 +112,8 @@ public final class Convergence {
     return null;
   }
 
-  /// Each slot's task with the current spec, in order. Of two, the one that runs.
+  /// Returns each slot's task with the current spec, in order. Of two tasks, the running one
+  /// counts.
   private Collection<Task> upToDate() {
     var bySlot = new TreeMap<Slot, Task>();
     for (var task : state.tasksOfService(service.getId())) {

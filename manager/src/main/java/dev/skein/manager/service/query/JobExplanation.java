@@ -63,7 +63,7 @@ final class JobExplanation {
     }
   }
 
-  /// Tasks that are neither complete nor running well.
+  /// Returns the tasks that are neither complete nor running well.
   List<Task> toExplain() {
     return toExplain;
   }

@@ -63,7 +63,7 @@ public final class ServiceExplanation {
     return new ServiceExplanation(state, service, now).answer();
   }
 
-  /// As [#of], without each node's refusals, which take a pass over the whole cluster.
+  /// Works like [#of], but omits each node's refusals, which take a pass over the whole cluster.
   public static ExplainServiceResponse withoutRefusals(
       ClusterState state, Service service, Instant now) {
     var explanation = new ServiceExplanation(state, service, now);
@@ -83,8 +83,8 @@ public final class ServiceExplanation {
     var wrong = new ArrayList<Task>();
     var running = 0;
     var filled = 0;
-    for (var lineage : slots()) {
-      var filling = lineage.filling();
+    for (var history : slots()) {
+      var filling = history.filling();
       if (filling.isEmpty()) {
         continue;
       }
@@ -144,7 +144,7 @@ public final class ServiceExplanation {
     return withSlots(wrong);
   }
 
-  /// A service that visitors ask for is not well without a running task.
+  /// A service that clients ask for is not healthy without a running task.
   private boolean isDone(Task task) {
     var spec = service.getSpec();
     return ServiceStates.hasCompleted(service, task)

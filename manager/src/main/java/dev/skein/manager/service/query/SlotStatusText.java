@@ -170,7 +170,7 @@ record SlotStatusText(
         : "it was restarted %d times, as often as it may be".formatted(task.getRestarts());
   }
 
-  /// An enum constant as users write it.
+  /// Formats an enum constant as users write it.
   private static String word(Enum<?> constant, String prefix) {
     return constant.name().substring(prefix.length()).toLowerCase(Locale.ROOT).replace('_', '-');
   }

@@ -73,7 +73,7 @@ final class JobSlots {
   /// The slots to begin now, lowest first: as many as may run beside the active ones.
   List<Slot> next(long total, long maxConcurrent) {
     var next = new ArrayList<Slot>();
-    // Surplus slots are given up, so they take no other's place.
+    // Surplus slots are given up, so they don't count toward the concurrency limit.
     var running = active.get(0, (int) Math.min(total, Integer.MAX_VALUE - 1) + 1).cardinality();
     for (var number = filled.nextClearBit(1);
         number <= total && running + next.size() < maxConcurrent;

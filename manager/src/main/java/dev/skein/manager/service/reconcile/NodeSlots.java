@@ -34,8 +34,8 @@ public record NodeSlots(List<Slot> unfilled, boolean any) {
     return new NodeSlots(unfilled, any);
   }
 
-  /// Whether a global service's task has no node that could run it: its own is down, or no node
-  /// may.
+  /// Whether no node could run a global service's task: its own node is down, or no node is
+  /// allowed.
   public static boolean isStranded(Task task, ClusterState state) {
     return task.getSlot() == 0
         && !TaskStates.isTerminal(task.getStatus().getState())

@@ -39,8 +39,8 @@ public final class ReconcilePlanner implements Planner {
   /// most of it for counting them.
   public static final int CREATED_PER_ROUND = 5_000;
 
-  /// Tasks given up per round. More than are created, because the change is smaller, and unwanted
-  /// tasks are still being started until it is made.
+  /// Tasks given up per round. This exceeds the number created, because the change is smaller, and
+  /// unwanted tasks are still being started until it is made.
   public static final int GIVEN_UP_PER_ROUND = 10_000;
 
   /// Tasks of all services together that may wait for a node: some seconds of work for the
@@ -96,10 +96,10 @@ public final class ReconcilePlanner implements Planner {
   /// number of slots, unless it completed and another slot of its job may run.
   private static Set<String> whole(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
-    var lineages = dirty.lineages(state);
+    var histories = dirty.histories(state);
     for (var slot : dirty.slots()) {
       if (!ids.contains(slot.serviceId())
-          && (makesRoomInAJob(slot, state) || lineages.of(slot).filling().isEmpty())) {
+          && (makesRoomInAJob(slot, state) || histories.of(slot).filling().isEmpty())) {
         ids.add(slot.serviceId());
       }
     }
@@ -126,7 +126,7 @@ public final class ReconcilePlanner implements Planner {
     private final FairShare creations;
     private final FairShare ends;
     private final Plan.Builder plan = Plan.builder();
-    // The rest of the current service's shares.
+    // The remainder of the current service's quotas.
     private int mayCreate;
     private int mayEnd;
     // How many more tasks without a node are allowed: for the current service, and in total.
@@ -185,7 +185,7 @@ public final class ReconcilePlanner implements Planner {
       var slots = new ReplicaSlots(state.tasksOfService(service.getId()));
       giveUpSlots(slots.surplus(service.getId(), wanted));
       boundWaiting(slots.waitingCount());
-      // One more than may be filled now: the slot to continue with.
+      // Fetch one more slot than may be filled now, which is the slot to continue with.
       var free =
           slots.free(
               Math.min(wanted - slots.filledCount(), mayCreate + 1L),
@@ -196,8 +196,8 @@ public final class ReconcilePlanner implements Planner {
       }
     }
 
-    /// Gives up all tasks, or leaves the rest to the next round. That needs a wake: this round may
-    /// only have changed the history of slots that are still filled.
+    /// Gives up all tasks, or leaves the rest to the next round. That needs a wakeup: this round
+    /// may only have changed the history of slots that are still filled.
     private void giveUpAll(Service service) {
       for (var task : state.tasksOfService(service.getId())) {
         if (mayEnd <= 0) {
@@ -218,8 +218,8 @@ public final class ReconcilePlanner implements Planner {
       }
     }
 
-    /// The revision for new slots. While an update holds at its canaries, new replicas must not add
-    /// to them.
+    /// Returns the revision for new slots. While an update holds at its canaries, new replicas must
+    /// not add to them.
     private long versionOfNewSlots(Service service) {
       var older = 0L;
       if (Canary.isInForce(service)) {
@@ -305,7 +305,7 @@ public final class ReconcilePlanner implements Planner {
       if (slots.any() || isFilledSomewhere(service)) {
         nowhere.tasks(state).forEach(this::giveUp);
       } else if (!NodeSlots.isFilled(nowhere, state)) {
-        // This task tells users why the service has no other.
+        // This task tells users why the service has no other task.
         fill(service, nowhere, service.getSpecVersion());
       }
     }
@@ -355,8 +355,8 @@ public final class ReconcilePlanner implements Planner {
       }
     }
 
-    /// Ends a job's task, or leaves it to the next round. The tasks ended in this round cause that
-    /// one.
+    /// Ends a job's task, or leaves it to the next round, which the tasks ended in this round
+    /// trigger.
     private void shutDown(Task task) {
       if (mayEnd > 0) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);

@@ -39,7 +39,7 @@ final class ReplicaSlots {
     return waitingCount;
   }
 
-  /// The free ones of the preferred numbers, and then the lowest free numbers.
+  /// Returns the preferred numbers that are free, and then the lowest free numbers.
   List<Integer> free(long count, List<Integer> preferred) {
     var free = new ArrayList<Integer>();
     var used = (BitSet) taken.clone();
@@ -70,7 +70,7 @@ final class ReplicaSlots {
     var byWorth = new ArrayList<>(filled.values());
     byWorth.sort(
         Comparator.comparing((Filled slot) -> !slot.running).thenComparingInt(Filled::number));
-    // The n-th copy on a node is worth as much as every other node's n-th.
+    // The n-th copy on a node ranks the same as the n-th copy on every other node.
     var copies = new HashMap<String, Integer>();
     var rank = new HashMap<Integer, Integer>();
     for (var slot : byWorth) {

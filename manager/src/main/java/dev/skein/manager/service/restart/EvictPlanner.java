@@ -36,10 +36,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// Moves tasks off nodes where they may not stay: drained ones, and those that their constraints no
-/// longer allow. A service's [DisruptionBudget] limits how many of its tasks move at a time,
+/// Moves tasks off nodes where they may not stay: drained nodes, and those that their constraints
+/// no longer allow. A service's [DisruptionBudget] limits how many of its tasks move at a time,
 /// start-first if its updates are; the others stay until those run elsewhere. After the drain's
-/// deadline, or when the node's machine shuts down, all remaining tasks go at once.
+/// deadline, or when the node's host shuts down, all remaining tasks go at once.
 ///
 /// Tasks of jobs and of global services always go at once: jobs serve no clients, and global
 /// services have no other place.
@@ -52,12 +52,12 @@ public final class EvictPlanner implements Planner {
 
   private final TaskFactory tasks;
 
-  // Slots left in place by their service's budget or order, by service. They are examined again
-  // when any task of the service changes. An index: it is derived from the state.
+  // The slots left in place by their service's budget or order, by service. They are examined again
+  // when any task of the service changes. This index is derived from the state.
   private final Map<String, Set<Slot>> held = new HashMap<>();
 
-  // Slots that wait for their volumes or migrations. They are examined again when a job or a
-  // node changes, which may have been a machine's last target. Also an index.
+  // The slots that wait for their volumes or migrations. They are examined again when a job or a
+  // node changes, since the node may have been a VM's last target. This index is also derived.
   private final Set<Slot> awaiting = new TreeSet<>();
 
   public EvictPlanner(TaskFactory tasks) {
@@ -70,10 +70,10 @@ public final class EvictPlanner implements Planner {
       held.clear();
     }
     var round = new Round(state, now);
-    var lineages = dirty.lineages(state);
+    var histories = dirty.histories(state);
     for (var slot : toLookAt(state, dirty)) {
       release(slot);
-      round.look(slot, lineages.of(slot));
+      round.look(slot, histories.of(slot));
     }
     return round.plan.build();
   }
@@ -91,7 +91,7 @@ public final class EvictPlanner implements Planner {
     for (var id : services) {
       slots.addAll(new TreeSet<>(held.getOrDefault(id, Set.of())));
     }
-    // The current revision decides which planner moves tasks of earlier ones, and changed
+    // The current revision decides which planner moves tasks of earlier revisions, and changed
     // constraints apply to a global service's tasks in place.
     for (var id : dirty.services()) {
       var service = state.service(id);
@@ -132,8 +132,8 @@ public final class EvictPlanner implements Planner {
       this.now = now;
     }
 
-    void look(Slot slot, SlotHistory lineage) {
-      var filling = lineage.filling();
+    void look(Slot slot, SlotHistory history) {
+      var filling = history.filling();
       for (var task : filling) {
         var node = state.node(task.getNodeId());
         if (node == null
@@ -151,7 +151,7 @@ public final class EvictPlanner implements Planner {
           plan.wake(
               new DirtyKey.OfSlot(slot), now.isBefore(deadline) ? deadline : now.plus(LOOK_AGAIN));
         } else if (task.getId().equals(filling.getLast().getId())) {
-          evict(task, node, slot, lineage, service);
+          evict(task, node, slot, history, service);
         } else if (isNoLongerStartFirst(task, filling.getLast(), service)
             && budget(service).takeDown(slot)) {
           plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
@@ -185,8 +185,8 @@ public final class EvictPlanner implements Planner {
           service.service().getId(), id -> DisruptionBudget.of(state, service.service()));
     }
 
-    /// When the service is no longer spared. For constraints, the time counts from the last change
-    /// of the node or the service.
+    /// Returns when the service is no longer spared. For constraints, the time counts from the last
+    /// change of the node or the service.
     private Instant deadline(Node node, ServiceRevisions service) {
       if (node.getStatus().getShuttingDown()) {
         return now;
@@ -210,8 +210,8 @@ public final class EvictPlanner implements Planner {
           && successor.getMovedFrom().isEmpty();
     }
 
-    /// A task that already has a successor goes when that runs, or at the deadline. A global
-    /// service's goes at once, because its successor has to leave the same node.
+    /// A task that already has a successor stops when the successor runs, or at the deadline. A
+    /// global service's task stops at once, because its successor has to leave the same node.
     private void evictPredecessor(Task task, Slot slot, Instant deadline) {
       if (now.isBefore(deadline) && !slot.isOfGlobalService()) {
         hold(slot);
@@ -222,7 +222,7 @@ public final class EvictPlanner implements Planner {
     }
 
     private void evict(
-        Task task, Node node, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+        Task task, Node node, Slot slot, SlotHistory history, ServiceRevisions service) {
       if (slot.isOfGlobalService()) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         return;
@@ -245,13 +245,13 @@ public final class EvictPlanner implements Planner {
         return;
       }
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
-      // Replicas that may overlap don't wait for one that a shutdown stops.
+      // Replicas that may overlap don't wait for a task that a shutdown stops.
       var overlaps =
           node.getStatus().getShuttingDown()
               && isStartFirst(service)
               && !JobRuns.isJob(service.service());
       var desired =
-          !overlaps && lineage.hasOneThatMayRun(state)
+          !overlaps && history.hasOneThatMayRun(state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
       plan.create(tasks.successor(service.service(), task, slot, desired, now).build());

@@ -28,8 +28,8 @@ public sealed interface RestartDecision {
 
   static RestartDecision of(Task ended, RestartPolicy policy) {
     if (ended.getStatus().getState() == TaskState.TASK_STATE_SHUTDOWN) {
-      // Its node stopped it without the managers, as when the machine shuts down: no attempt of the
-      // task's own has ended.
+      // The node stopped the task without the managers, as when the host shuts down, so this end
+      // does not count as an attempt.
       return new Replace(Duration.ZERO, ended.getRestarts(), ended.getRestartStreak());
     }
     return switch (Defaults.restartCondition(policy)) {
@@ -49,7 +49,7 @@ public sealed interface RestartDecision {
         || Defaults.restartCondition(policy) == RestartCondition.RESTART_CONDITION_ANY;
   }
 
-  /// A task that ran for the policy's window resets the count of attempts. One that ran for the
+  /// A task that ran for the policy's window resets the count of attempts. A task that ran for the
   /// longest delay resets the back-off.
   private static RestartDecision attempt(Task ended, RestartPolicy policy) {
     var succeeded =

@@ -39,7 +39,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
-    var round = new Round(state, dirty.lineages(state), now);
+    var round = new Round(state, dirty.histories(state), now);
     for (var slot : toLookAt(state, dirty)) {
       round.lookAtPlace(slot);
     }
@@ -67,20 +67,20 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
 
   private final class Round {
     private final ClusterState state;
-    private final SlotHistories lineages;
+    private final SlotHistories histories;
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
     private final Map<String, ServiceRevisions> services = new HashMap<>();
     private final Set<Slot> jobPlaces = new HashSet<>();
 
-    Round(ClusterState state, SlotHistories lineages, Instant now) {
+    Round(ClusterState state, SlotHistories histories, Instant now) {
       this.state = state;
-      this.lineages = lineages;
+      this.histories = histories;
       this.now = now;
     }
 
-    /// Examines all iterations of a job in the slot's place: a task that stopped in one may let the
-    /// next one's start.
+    /// Examines all iterations of a job in the slot's place: a task that stopped in one iteration
+    /// may let the next iteration's task start.
     void lookAtPlace(Slot slot) {
       var service = revisions(slot.serviceId());
       if (service == null) {
@@ -98,11 +98,11 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
     }
 
     private void look(Slot slot, ServiceRevisions service) {
-      var lineage = lineages.of(slot);
-      var filling = lineage.filling();
+      var history = histories.of(slot);
+      var filling = history.filling();
       for (var task : filling) {
         if (task.getId().equals(filling.getLast().getId())) {
-          lookAtLast(task, slot, lineage, service);
+          lookAtLast(task, slot, history, service);
         } else {
           lookAtPredecessor(task, filling.getLast(), service);
         }
@@ -136,21 +136,21 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       }
     }
 
-    private void lookAtLast(Task task, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+    private void lookAtLast(Task task, Slot slot, SlotHistory history, ServiceRevisions service) {
       var status = task.getStatus().getState();
       // An ended task is over even if its node is lost: a job's completed task must not run again.
       if (TaskStates.isTerminal(status) && status != TaskState.TASK_STATE_ORPHANED) {
-        replaceEnded(task, slot, lineage, service);
+        replaceEnded(task, slot, history, service);
       } else if (status == TaskState.TASK_STATE_ORPHANED || SlotHistory.isLost(task, state)) {
-        replaceLost(task, slot, lineage, service);
+        replaceLost(task, slot, history, service);
       } else if (task.getDesiredState() == TaskState.TASK_STATE_READY) {
-        start(task, slot, lineage, service);
+        start(task, slot, history, service);
       }
     }
 
     /// Replaces tasks of a lost node without delay. A global service keeps its task for the node's
     /// return, until the node is removed or the task is orphaned.
-    private void replaceLost(Task task, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+    private void replaceLost(Task task, Slot slot, SlotHistory history, ServiceRevisions service) {
       if (slot.isOfGlobalService()) {
         if (state.node(task.getNodeId()) == null
             || task.getStatus().getState() == TaskState.TASK_STATE_ORPHANED) {
@@ -160,13 +160,13 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       }
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       var desired =
-          lineage.hasOneStoppingBeside(task, state)
+          history.hasOneStoppingBeside(task, state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
       plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
     }
 
-    private void replaceEnded(Task task, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+    private void replaceEnded(Task task, Slot slot, SlotHistory history, ServiceRevisions service) {
       switch (RestartDecision.of(task, policy(task, service))) {
         case RestartDecision.Stay() -> {}
         case RestartDecision.Replace(var delay, var restarts, var streak) -> {
@@ -176,7 +176,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
             return;
           }
           plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
-          var mayStart = delay.isZero() && !lineage.hasOneStoppingBeside(task, state);
+          var mayStart = delay.isZero() && !history.hasOneStoppingBeside(task, state);
           var desired = mayStart ? TaskState.TASK_STATE_RUNNING : TaskState.TASK_STATE_READY;
           var replacement =
               tasks
@@ -192,11 +192,11 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
     }
 
     /// Starts a waiting task when its delay is over and its predecessors have stopped.
-    private void start(Task task, Slot slot, SlotHistory lineage, ServiceRevisions service) {
+    private void start(Task task, Slot slot, SlotHistory history, ServiceRevisions service) {
       if (waits(task, slot, service)) {
         return;
       }
-      if (lineage.hasOneStoppingBeside(task, state)) {
+      if (history.hasOneStoppingBeside(task, state)) {
         var patience =
             Defaults.stopGracePeriod(service.of(task).getTask()).plus(PREDECESSOR_WAIT_MAX);
         var waitUntil = new RecordedWait(Times.instant(task.getCreatedAt()), patience).end(now);

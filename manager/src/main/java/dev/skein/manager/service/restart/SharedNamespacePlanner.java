@@ -25,12 +25,12 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 
-/// Keeps the tasks that share namespaces together. It replaces a joiner whose owner has gone, and
-/// an owner whose node no longer suits a joiner. Neither counts as a restart.
+/// Keeps the tasks that share namespaces together. Replaces a joining task whose owner has gone,
+/// and an owner whose node no longer suits a joining task. Neither counts as a restart.
 public final class SharedNamespacePlanner implements Planner {
   private final TaskFactory tasks;
 
-  // The ids of the joiners' tasks that are to run. An index: it is derived from the state.
+  // The ids of the joining tasks that are to run. This index is derived from the state.
   private final Set<String> joiners = new TreeSet<>();
 
   public SharedNamespacePlanner(TaskFactory tasks) {
@@ -63,7 +63,7 @@ public final class SharedNamespacePlanner implements Planner {
     return plan.build();
   }
 
-  /// None for a task that is not to run.
+  /// Returns the names of the task's owners, or none if the task is not to run.
   private static List<String> ownerNames(ClusterState state, String taskId) {
     var task = state.task(taskId);
     var service = task == null ? null : state.service(task.getServiceId());
@@ -79,8 +79,8 @@ public final class SharedNamespacePlanner implements Planner {
         : List.of();
   }
 
-  /// A joiner of the network serves its owner's last connections, and its node stops it just before
-  /// the owner. Any other has connections of its own to drain.
+  /// A task that joined the network serves its owner's last connections, and its node stops it just
+  /// before the owner. Any other joining task has connections of its own to drain.
   private static boolean hasLostAnOwner(ClusterState state, Task task) {
     for (var id : SharedNamespaces.owners(task.getNamespaceOwners())) {
       var owner = state.task(id);
@@ -93,8 +93,8 @@ public final class SharedNamespacePlanner implements Planner {
     return false;
   }
 
-  /// Adds the owner's task if the joiner's constraints or volumes need another node that suits
-  /// both. Only a task that is older than the waiting joiner moves, so that it moves only once.
+  /// Adds the owner's task if the joining task's constraints or volumes need another node that
+  /// suits both. Only a task that is older than the waiting task moves, so that it moves only once.
   private static void misplaced(ClusterState state, Task joiner, String name, Set<String> leaving) {
     var service = Objects.requireNonNull(state.service(joiner.getServiceId()));
     var owner = Stacks.sibling(state, service.getSpec(), name);

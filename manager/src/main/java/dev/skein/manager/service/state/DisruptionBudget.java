@@ -12,9 +12,9 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 
-/// How many more replicas of a service may be taken down on purpose now. Updates and evictions ask
-/// here first, so that together they respect the service's `max_unavailable`: a replica that one of
-/// them took down, or that failed, counts for both.
+/// Counts how many more replicas of a service may be taken down on purpose now. Updates and
+/// evictions ask here first, so that together they respect the service's `max_unavailable`: a
+/// replica that one of them took down, or that failed, counts for both.
 ///
 /// Derived from the tasks alone, so it survives a change of leader. A replica is available while a
 /// task of its slot runs and is wanted. Two kinds of slots count neither as available nor as
@@ -90,7 +90,7 @@ public final class DisruptionBudget {
     return Math.max(0, unavailableMax - unavailable);
   }
 
-  /// Takes down a slot's replica if the budget allows it. An unavailable one costs nothing.
+  /// Takes down a slot's replica if the budget allows it. An unavailable replica costs nothing.
   ///
   /// @return whether it may be taken down
   public boolean takeDown(Slot slot) {

@@ -79,8 +79,7 @@ public final class JobRuns {
         || !earlier.getExpression().equals(schedule.getExpression())
         || !earlier.getTimezone().equals(schedule.getTimezone())
         || isSuspended(before.getSpec())) {
-      // Skip the runs that a new schedule, or this one while it was suspended, would have begun by
-      // now.
+      // Skip the runs that a new or formerly suspended schedule would have begun by now.
       job.getJobStatusBuilder().setScheduledAt(Times.timestamp(now));
     }
     if (isSuspended(job.getSpec())) {

@@ -27,7 +27,7 @@ public final class ServiceStates {
     return !service.getPendingDelete() && !isHalted(service) && !service.hasOneOff();
   }
 
-  /// Whether the task has exited with 0, and its service's restart policy leaves it at that.
+  /// Whether the task has exited with 0, and its service's restart policy does not restart it.
   public static boolean hasCompleted(Service service, Task task) {
     var policy = service.getSpec().getTaskTemplate().getRestartPolicy();
     return JobRuns.isComplete(task)

@@ -5,8 +5,8 @@ import dev.skein.state.ClusterState;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 
-/// A place that successive tasks fill: a numbered one of a replicated service, or a global
-/// service's on a node.
+/// A place that successive tasks fill: a numbered slot of a replicated service, or a global
+/// service's slot on a node.
 ///
 /// A job's slot belongs to one iteration: concurrent iterations each have their own tasks in the
 /// same place.
@@ -73,8 +73,8 @@ public record Slot(String serviceId, int number, String nodeId, long iteration)
     return isOfGlobalService() && nodeId.isEmpty();
   }
 
-  // Written out: planners look up every slot several times, and the derived methods are slow
-  // without the optimizing compiler.
+  // This method is explicit, because planners look up every slot several times, and the derived
+  // methods are slow without the optimizing compiler.
   @Override
   public boolean equals(@Nullable Object other) {
     return other instanceof Slot slot

@@ -4,14 +4,14 @@ import dev.skein.state.ClusterState;
 import java.util.HashMap;
 import java.util.Map;
 
-/// The lineages of the state being planned on, each computed once for all planners of a round.
-/// Owned by the planning thread.
+/// The slot histories of the state being planned on, each computed once for all planners of a
+/// round. Owned by the planning thread.
 public final class SlotHistories {
-  // By the slot's place.
+  // The histories by the slot's place.
   private final Map<Slot, SlotHistory> known = new HashMap<>();
   private ClusterState state = ClusterState.empty();
 
-  /// Moves on to a state in which only the places that were forgotten differ.
+  /// Switches to a state that differs only in the places that were forgotten.
   public SlotHistories in(ClusterState next) {
     state = next;
     return this;
@@ -21,13 +21,13 @@ public final class SlotHistories {
     known.remove(slot.place());
   }
 
-  /// The lineage of a slot.
+  /// Returns the history of a slot.
   public SlotHistory of(Slot slot) {
-    var lineage = known.get(slot.place());
-    if (lineage == null) {
-      lineage = SlotHistory.of(state, slot.place());
-      known.put(slot.place(), lineage);
+    var history = known.get(slot.place());
+    if (history == null) {
+      history = SlotHistory.of(state, slot.place());
+      known.put(slot.place(), history);
     }
-    return slot.iteration() == 0 ? lineage : new SlotHistory(lineage.tasks(), slot.iteration());
+    return slot.iteration() == 0 ? history : new SlotHistory(history.tasks(), slot.iteration());
   }
 }

@@ -16,8 +16,8 @@ import java.util.List;
 /// @param tasks all tasks of the slot's place, including history and a job's other iterations
 /// @param iteration the slot's iteration
 public record SlotHistory(List<Task> tasks, long iteration) {
-  /// By revision first: a slot only moves on to newer ones, whatever the clocks of different
-  /// leaders said.
+  /// Orders by revision first: a slot only moves on to newer revisions, whatever the clocks of
+  /// different leaders said.
   private static final Comparator<Task> BY_AGE =
       (a, b) -> {
         if (a.getSpecVersion() != b.getSpecVersion()) {
@@ -35,7 +35,7 @@ public record SlotHistory(List<Task> tasks, long iteration) {
     return of(slot.tasks(state), slot.iteration());
   }
 
-  /// The lineage of tasks that are already at hand.
+  /// Returns the history of tasks that are already at hand.
   ///
   /// @param tasks all tasks of the slot; for a job, those of one iteration
   public static SlotHistory of(List<Task> tasks) {

@@ -71,7 +71,7 @@ public final class TaskChangeRules {
         .build();
   }
 
-  /// The part of the spec that a task sees, in canonical form.
+  /// Returns the part of the spec that a task sees, in canonical form.
   private static TaskSpec content(TaskSpec spec) {
     var runtime = RuntimeKind.of(spec);
     return spec.toBuilder()
@@ -107,7 +107,7 @@ public final class TaskChangeRules {
             .addAllUlimits(sorted(spec.getUlimitsList(), Ulimit::getName))
             .clearHosts()
             .addAllHosts(sorted(spec.getHostsList(), line -> line));
-    // Docker's client lists them in no fixed order.
+    // Docker's client lists secrets and configs in no fixed order.
     var secrets = spec.getSecretsList().stream().map(TaskChangeRules::content).toList();
     content.clearSecrets().addAllSecrets(sorted(secrets, each -> each.getFile().getName()));
     content

@@ -30,14 +30,15 @@ public final class TaskTemplates {
   /// Maximum characters of a spec's expanded texts together; templates may repeat a long label.
   public static final int EXPANDED_MAX = 512 << 10;
 
-  /// Longer than any id, host name or platform.
+  /// A sample value that is longer than any id, host name or platform.
   private static final String LONGEST = "x".repeat(256);
 
-  /// A label as a field. Unlike in Go, its name may contain dots and dashes.
+  /// Matches a label that is used as a field. Unlike in Go, its name may contain dots and dashes.
   private static final Pattern LABEL =
       Pattern.compile("\\{\\{\\s*\\.Service\\.Labels\\.([^\\s|(`{}]+)\\s*}}");
 
-  /// None of these loops or makes a text longer, so they cost the leader little for each task.
+  /// None of these operations loops or makes a text longer, so they cost the leader little per
+  /// task.
   private static final Set<String> OPERATIONS =
       Set.of("index", "if", "else", "end", "eq", "ne", "lt", "le", "gt", "ge", "and", "or", "not");
 
@@ -141,7 +142,7 @@ public final class TaskTemplates {
     return child;
   }
 
-  /// One text of the task's spec, expanded.
+  /// Expands one text of the task's spec.
   public static String expanded(String text, Service service, Node node, Task task) {
     return text.contains("{{") ? new Values(context(service, node, task)).in(text) : text;
   }
@@ -178,8 +179,9 @@ public final class TaskTemplates {
     return new Values(context).inMounts(spec.getTaskTemplate().getContainerSpec());
   }
 
-  /// The spec without the arguments that are no templates of ours. Docker expands none, so images
-  /// such as Traefik take templates of their own there; they reach the program as written.
+  /// Returns the spec without the arguments that are not Skein's templates. Docker expands no
+  /// arguments, so images such as Traefik take templates of their own there, which reach the
+  /// program as written.
   public static ContainerSpec withoutForeignArguments(ContainerSpec spec) {
     var values =
         new Values(
@@ -234,7 +236,7 @@ public final class TaskTemplates {
         room -= expanded.length();
         return room < 0 ? text : expanded;
       } catch (TemplateException unreadable) {
-        // A container's own template, or one that another version accepted.
+        // The text is a container's own template, or a template that another version accepted.
         return text;
       }
     }

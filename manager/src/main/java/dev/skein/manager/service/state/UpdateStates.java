@@ -5,7 +5,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateState;
 
-/// Where a service's update or rollback stands, and what a rollback restores.
+/// The state of a service's update or rollback, and the spec that a rollback restores.
 public final class UpdateStates {
   private UpdateStates() {}
 
@@ -16,15 +16,15 @@ public final class UpdateStates {
         || state == UpdateState.UPDATE_STATE_ROLLBACK_STARTED;
   }
 
-  /// Whether an update or a rollback goes on. It may wait after its canaries; a paused one does not
-  /// go on.
+  /// Whether an update or a rollback is in progress. Waiting after canaries counts, but a pause
+  /// doesn't.
   public static boolean isRolling(Service service) {
     return isReplacing(service)
         || service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_CANARY;
   }
 
-  /// The spec that a rollback restores, whether a user or a failure asks for it. If it and the
-  /// present spec are autoscaled, it gets the present number of replicas.
+  /// Returns the spec that a rollback restores, whether a user or a failure asks for it. If that
+  /// spec and the current spec are autoscaled, it gets the current number of replicas.
   public static ServiceSpec previousSpec(Service service) {
     var previous = service.getPreviousSpec();
     if (!previous.hasAutoscale() || !service.getSpec().hasAutoscale()) {

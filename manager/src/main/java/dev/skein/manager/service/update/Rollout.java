@@ -10,7 +10,7 @@ import dev.skein.proto.v1.UpdateState;
 import java.time.Duration;
 import java.time.Instant;
 
-/// How a service is moved to its current revision.
+/// The settings for moving a service to its current revision.
 ///
 /// @param rollback whether that revision is an earlier one
 /// @param config the configuration of the update or the rollback
@@ -44,7 +44,7 @@ record Rollout(boolean rollback, UpdateConfig config, FailureAction action, long
     return Defaults.updateMonitor(config);
   }
 
-  /// When a task that should run since `begun`, but does not, has failed.
+  /// Returns the time at which a task has failed if it should have run since `begun` but does not.
   Instant deadline(Instant begun) {
     return begun.plus(Defaults.updateProgressDeadline(config));
   }

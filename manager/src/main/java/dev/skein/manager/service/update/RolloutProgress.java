@@ -33,7 +33,7 @@ final class RolloutProgress {
   private final List<Task> needless = new ArrayList<>();
   private final List<Task> replacements = new ArrayList<>();
   private final List<Task> ended = new ArrayList<>();
-  // Slots in which this revision ran until a drain or a shutdown of the machine stopped it.
+  // The slots in which this revision ran until a drain or a shutdown of the host stopped it.
   private final Set<Slot> interrupted = new HashSet<>();
   private final boolean stopFirst;
   private int slotCount;
@@ -54,11 +54,11 @@ final class RolloutProgress {
     slots.values().forEach(tasks -> add(SlotHistory.of(tasks)));
     outOfDate.sort(
         Comparator.comparing(
-            (SlotHistory lineage) -> TaskStates.isRunning(lineage.filling().getLast())));
+            (SlotHistory history) -> TaskStates.isRunning(history.filling().getLast())));
   }
 
-  private void add(SlotHistory lineage) {
-    for (var task : lineage.tasks()) {
+  private void add(SlotHistory history) {
+    for (var task : history.tasks()) {
       var step = lastStep(task);
       // Restarts of failing tasks, old or new, are no progress.
       if (step.isAfter(changedAt) && task.getRestarts() == 0) {
@@ -72,7 +72,7 @@ final class RolloutProgress {
         }
       }
     }
-    var filling = lineage.filling();
+    var filling = history.filling();
     if (filling.isEmpty()) {
       return;
     }
@@ -84,14 +84,14 @@ final class RolloutProgress {
     } else if (isOfThisRevision(last)) {
       if (stopFirst && waitsBesideAnOldTask(filling)) {
         // The order has changed since this replacement began, so it begins again.
-        outOfDate.add(lineage);
+        outOfDate.add(history);
       } else {
         replacements.add(last);
       }
     } else if (!service.isUpToDate(last, state.node(last.getNodeId()))
         // A global service's task on a lost node is updated when the node returns.
         && !SlotHistory.isLost(last, state)) {
-      outOfDate.add(lineage);
+      outOfDate.add(history);
     }
   }
 
@@ -105,7 +105,7 @@ final class RolloutProgress {
                         && !service.isUpToDate(task, state.node(task.getNodeId())));
   }
 
-  /// The task that was to be replaced, but runs what the service has gone back to.
+  /// Returns the task that was to be replaced, but runs the spec that the service has gone back to.
   private @Nullable Task oneThatStays(List<Task> filling) {
     for (var task : filling.reversed()) {
       if (service.staysFor(task, filling.getLast(), state)) {
@@ -119,7 +119,7 @@ final class RolloutProgress {
     return task.getSpecVersion() == service.service().getSpecVersion();
   }
 
-  /// Tasks to stop, because another one in their slot runs what the service asks for.
+  /// Returns the tasks to stop, because another task in their slot runs the wanted spec.
   List<Task> needless() {
     return needless;
   }
@@ -154,7 +154,7 @@ final class RolloutProgress {
     return slotCount;
   }
 
-  /// When a task was created, began to run or ended. Probe results are no step.
+  /// Returns when a task was created, began to run or ended. Probe results don't count.
   private static Instant lastStep(Task task) {
     if (TaskStates.isTerminal(task.getStatus().getState())) {
       return Times.instant(task.getUpdatedAt());
@@ -162,7 +162,7 @@ final class RolloutProgress {
     return Times.instant(task.hasRunningSince() ? task.getRunningSince() : task.getCreatedAt());
   }
 
-  /// When the service's tasks last made progress.
+  /// Returns when the service's tasks last made progress.
   Instant changedAt() {
     return changedAt;
   }
@@ -245,8 +245,8 @@ final class RolloutProgress {
         && isPast(rollout.deadline(upSince()));
   }
 
-  /// Since when some node has been up; now if none is. No task can start while the only machine
-  /// reboots.
+  /// Returns since when some node has been up, or now if none is. No task can start while the only
+  /// host reboots.
   private Instant upSince() {
     return state.nodes().values().stream()
         .map(Node::getStatus)

@@ -62,32 +62,32 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
     return round.plan.build();
   }
 
-  /// Changed services, and those with a changed slot that are being updated or have to be.
+  /// Returns the changed services, and those with a changed slot that are or must be updated.
   private static Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
     if (!dirty.nodes().isEmpty()) {
-      // A progress deadline counts from when some node has been up.
+      // A progress deadline counts from the time since which some node has been up.
       state.services().values().stream()
           .filter(UpdateStates::isRolling)
           .map(Service::getId)
           .forEach(ids::add);
     }
-    var lineages = dirty.lineages(state);
+    var histories = dirty.histories(state);
     for (var slot : dirty.slots()) {
       var service = ids.contains(slot.serviceId()) ? null : state.service(slot.serviceId());
       if (service != null
-          && (UpdateStates.isRolling(service) || isOutOfDate(service, lineages.of(slot)))) {
+          && (UpdateStates.isRolling(service) || isOutOfDate(service, histories.of(slot)))) {
         ids.add(service.getId());
       }
     }
     return ids;
   }
 
-  private static boolean isOutOfDate(Service service, SlotHistory lineage) {
+  private static boolean isOutOfDate(Service service, SlotHistory history) {
     if (service.getRevisionsCount() == 0) {
       return false;
     }
-    var filling = lineage.filling();
+    var filling = history.filling();
     return !filling.isEmpty() && !Revisions.isCurrent(service, filling.getLast());
   }
 
@@ -104,10 +104,11 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
 
     void roll(Service service) {
       var rollout = Rollout.of(service);
-      // What a completed start-first rollback has left is not subject to the order of updates.
+      // The tasks that a completed start-first rollback has left are not subject to the update
+      // order.
       var stopFirst = !rollout.isStartFirst() && !service.getUpdateStatus().hasCompletedAt();
       var slots = new RolloutProgress(state, new ServiceRevisions(service), stopFirst, now);
-      // If the service went back to what a slot still runs, the slot's replacement is needless.
+      // If the service went back to the spec that a slot still runs, its replacement is needless.
       slots.needless().forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
       if (UpdateStates.isPaused(service)) {
         return;
@@ -146,8 +147,8 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       }
     }
 
-    /// When the update began or was resumed. If that is in the future, because a clock was set
-    /// back, all failures of the revision count.
+    /// Returns when the update began or was resumed. If that is in the future, because a clock was
+    /// set back, all failures of the revision count.
     private Instant begunAt(Service service) {
       var begunAt = Times.instant(service.getUpdateStatus().getStartedAt());
       return RecordedWait.isImpossible(begunAt, now) ? Instant.EPOCH : begunAt;
@@ -225,7 +226,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
     }
 
     /// Makes the previous spec a new revision. Versions only count up, so that a version's meaning
-    /// never changes. A route that another service has taken meanwhile stays with that one.
+    /// never changes. A route that another service has taken meanwhile stays with that service.
     private void rollBack(Service service, String cause) {
       var previous = UpdateStates.previousSpec(service);
       var taken = new ArrayList<Route>();
@@ -264,7 +265,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
     }
 
     /// Replaces as many slots as are allowed now, up to the limit of a round. This round's changes
-    /// cause the next.
+    /// trigger the next round.
     ///
     /// @return false when only the budget keeps the update from continuing
     private boolean replaceNext(Service service, RolloutProgress slots, Rollout rollout) {
@@ -272,12 +273,12 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       var places = Math.min(REPLACED_PER_ROUND, rollout.places(slots.replaced(), underWay));
       var budget = DisruptionBudget.of(state, service);
       var refused = false;
-      for (var lineage : slots.outOfDate()) {
+      for (var history : slots.outOfDate()) {
         if (places == 0) {
           break;
         }
-        if (rollout.isStartFirst() || budget.takeDown(Slot.of(lineage.filling().getLast()))) {
-          replace(service, lineage, rollout);
+        if (rollout.isStartFirst() || budget.takeDown(Slot.of(history.filling().getLast()))) {
+          replace(service, history, rollout);
           places--;
           underWay++;
         } else {
@@ -293,8 +294,8 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       return slots.isPast(rollout.deadline(changedAt.isBefore(begunAt) ? begunAt : changedAt));
     }
 
-    private void replace(Service service, SlotHistory lineage, Rollout rollout) {
-      var filling = lineage.filling();
+    private void replace(Service service, SlotHistory history, Rollout rollout) {
+      var filling = history.filling();
       var kept =
           rollout.isStartFirst()
               ? filling.stream().filter(TaskStates::isRunning).toList()
@@ -304,10 +305,10 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
           plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         }
       }
-      // Start-first, the old task runs until the new one does; otherwise the new one waits until
-      // the old one has stopped.
+      // With start-first, the old task runs until the new task does. Otherwise the new task waits
+      // until the old task has stopped.
       var desired =
-          kept.isEmpty() && lineage.hasOneThatMayRun(state)
+          kept.isEmpty() && history.hasOneThatMayRun(state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
       var slot = Slot.of(filling.getLast());

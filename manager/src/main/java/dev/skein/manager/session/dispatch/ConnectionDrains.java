@@ -21,8 +21,8 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Holds back the signal to a stopping task while meshes have connections to it. The task is
-/// released when every node's mesh has let go of it and the nodes of its networks have taken it out
-/// of their virtual IPs and DNS, or when its stop grace period is over.
+/// released when no node's mesh has a connection to it and the nodes of its networks have taken it
+/// out of their virtual IPs and DNS, or when its stop grace period is over.
 ///
 /// A node may have connections until it is down or its daemon stopped in order, even without a
 /// session, so a new leader waits for nodes that have yet to connect. Not thread-safe.
@@ -132,8 +132,8 @@ final class ConnectionDrains {
 
   // ---- The nodes
 
-  /// A node opened a session. Repeats the releases it may have missed, and waits for its mesh
-  /// again: it may have restarted with an older table.
+  /// Handles a node's new session. Repeats the releases that the node may have missed, and waits
+  /// for its mesh again, since it may have restarted with an older table.
   void opened(ClusterState state, String nodeId) {
     nodes.add(nodeId);
     for (var drain : drains.values()) {
@@ -146,7 +146,7 @@ final class ConnectionDrains {
     state.tasksOfNode(nodeId).forEach(this::releaseUnpublished);
   }
 
-  /// A node has no connections: it is down, stopped or removed.
+  /// Records that a node has no connections, because it is down, stopped or removed.
   void gone(String nodeId) {
     if (nodes.remove(nodeId)) {
       for (var drain : drains.values()) {
@@ -157,10 +157,10 @@ final class ConnectionDrains {
     }
   }
 
-  /// A node's mesh has no connection to these tasks.
+  /// Records that a node's mesh has no connection to these tasks.
   void letGo(String nodeId, List<String> taskIds) {
     if (!nodes.contains(nodeId)) {
-      // It leaves: nobody waits for it, and it must not count for another node.
+      // The node is leaving: nobody waits for it, and it must not count for another node.
       return;
     }
     for (var id : taskIds) {
@@ -171,7 +171,7 @@ final class ConnectionDrains {
     }
   }
 
-  /// A node has applied its network updates up to this one.
+  /// Records that a node has applied its network updates up to this sequence number.
   void applied(String nodeId, long sequence) {
     networks.applied(nodeId, sequence);
     for (var drain : drains.values()) {

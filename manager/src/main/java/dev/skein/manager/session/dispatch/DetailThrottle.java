@@ -18,13 +18,13 @@ import org.jspecify.annotations.Nullable;
 /// is kept, and written as soon as the quota allows. Not thread-safe.
 final class DetailThrottle {
 
-  /// Bytes of details that a node may have written in a heartbeat period. Eight tasks whose health
-  /// checks fail every second need as much for the texts. A larger detail is written whole, and the
-  /// next ones wait for longer.
+  /// The bytes of details that may be written for a node in a heartbeat period. Eight tasks whose
+  /// health checks fail every second need as much for the texts. A larger detail is written whole,
+  /// and the following details wait longer.
   static final int BYTES_PER_PERIOD = 16 << 10;
 
   private final Map<String, Quota> quotas = new HashMap<>();
-  // Those with details to write.
+  // The quotas that have details to write.
   private final Set<Quota> waiting = new LinkedHashSet<>();
 
   private static final class Quota {
@@ -45,7 +45,7 @@ final class DetailThrottle {
     return quotas.computeIfAbsent(nodeId, ignored -> new Quota());
   }
 
-  /// Has a detail written by the next [#run] that the quota allows.
+  /// Queues a detail for the next [#run] that the quota allows.
   ///
   /// @param key the task; empty for the node itself. An earlier detail with this key is dropped.
   /// @param write gets the time
@@ -65,7 +65,7 @@ final class DetailThrottle {
     of(nodeId).details.remove(key);
   }
 
-  /// The node is no longer a member.
+  /// Forgets a node that is no longer a member.
   void forget(String nodeId) {
     var quota = quotas.remove(nodeId);
     if (quota != null) {
@@ -73,7 +73,7 @@ final class DetailThrottle {
     }
   }
 
-  /// Writes what the quotas allow now.
+  /// Writes the details that the quotas allow now.
   void run(Duration period, Instant now) {
     for (var quota : waiting) {
       var details = quota.details.values().iterator();

@@ -49,7 +49,7 @@ final class HeartbeatMonitor {
 
   private record Deadline(Instant at, String nodeId) {}
 
-  /// The leader's knowledge of a node.
+  /// The leader's record of a node.
   private static final class Entry {
     private NodeState state = NodeState.NODE_STATE_UNKNOWN;
     private String message = "";
@@ -98,7 +98,7 @@ final class HeartbeatMonitor {
     timing = changed;
   }
 
-  /// Lets a node that has not reported yet connect within the time of a takeover.
+  /// Gives a node that has not reported yet the time of a takeover to connect.
   void expect(Node node, Instant now) {
     expect(node, timing.takeover(), now);
   }
@@ -118,15 +118,15 @@ final class HeartbeatMonitor {
     queue(node.getId(), entry);
   }
 
-  /// The node is no longer a member.
+  /// Forgets a node that is no longer a member.
   void forget(String nodeId) {
     entries.remove(nodeId);
     writes.forget(nodeId);
   }
 
-  /// Whether a node may open a session now; an admitted one is counted. Each session costs the
-  /// leader a complete set of messages. The wait for the next is too short for the node to count as
-  /// down.
+  /// Whether a node may open a session now; an admitted session is counted. Each session costs the
+  /// leader a complete set of messages. The wait for the next session is too short for the node to
+  /// count as down.
   boolean admits(String nodeId, Instant now) {
     var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
     var from = entry.sharedUntil.isBefore(now) ? now : entry.sharedUntil;
@@ -147,7 +147,7 @@ final class HeartbeatMonitor {
     writes.mark(nodeId);
   }
 
-  /// A node sent a message.
+  /// Records that a node sent a message.
   void heard(String nodeId, Instant now) {
     var entry = entries.get(nodeId);
     if (entry != null && entry.state == NodeState.NODE_STATE_READY) {
@@ -156,7 +156,7 @@ final class HeartbeatMonitor {
     }
   }
 
-  /// A node sent a new description.
+  /// Records a node's new description.
   void described(String nodeId, NodeDescription description) {
     var entry = entries.get(nodeId);
     if (entry != null) {
@@ -165,7 +165,8 @@ final class HeartbeatMonitor {
     }
   }
 
-  /// A node leaves the swarm. It is down, although its session lasts until its tasks have stopped.
+  /// Records that a node leaves the swarm. It is down, although its session lasts until its tasks
+  /// have stopped.
   void left(String nodeId) {
     var entry = entries.get(nodeId);
     if (entry != null) {
@@ -174,8 +175,9 @@ final class HeartbeatMonitor {
     }
   }
 
-  /// A node's machine shuts down. The node stays up meanwhile, because its stopping tasks need
-  /// their networks. A cluster with older managers can't store that, so there it is down at once.
+  /// Records that a node's host shuts down. The node stays up meanwhile, because its stopping tasks
+  /// need their networks. A cluster with older managers can't store that, so there the node is down
+  /// at once.
   void shutsDown(String nodeId) {
     var entry = entries.get(nodeId);
     if (entry == null) {
@@ -194,7 +196,7 @@ final class HeartbeatMonitor {
     become(nodeId, entry, NodeState.NODE_STATE_DOWN, "the machine was shut down");
   }
 
-  /// A node's session ended.
+  /// Records that a node's session ended.
   ///
   /// @param inOrder whether the agent closed it; false when it broke
   void closed(String nodeId, boolean inOrder, Instant now) {
@@ -213,7 +215,7 @@ final class HeartbeatMonitor {
         inOrder ? "the node's agent was stopped" : "the connection to the node broke");
     var patience = now.plus(inOrder ? timing.closed() : timing.broken());
     var silent = entry.deadline;
-    // A break never extends the deadline that the last heartbeat set.
+    // A broken session never extends the deadline that the last heartbeat set.
     watch(
         nodeId, entry, !inOrder && silent != null && silent.isBefore(patience) ? silent : patience);
   }
@@ -322,7 +324,7 @@ final class HeartbeatMonitor {
         });
   }
 
-  /// The node as it should be; null when the log already has it so.
+  /// Returns the node as it should be, or null if the log already has that version.
   private @Nullable Node wanted(ClusterState state, Entry entry, Node node, Instant now) {
     var status = node.getStatus();
     if (entry.judged) {
@@ -356,7 +358,7 @@ final class HeartbeatMonitor {
     return built.equals(node) ? null : built;
   }
 
-  /// Takes a write's outcome; false when the proposal is not one of these writes.
+  /// Handles a write's outcome. Returns false if the proposal is not one of these writes.
   boolean proposed(long number, ProposalOutcome outcome, Instant now) {
     if (!writes.contains(number)) {
       return false;

@@ -116,7 +116,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
   }
 
   private static @Nullable ContainerNetwork container(ContainerNetwork told) {
-    // No task has such an id, so a container can't pose as one.
+    // No task has such an id, so a container can't pose as a task.
     return told.getContainerId().matches("[0-9a-f]{64}") && ReportSanitizer.isWord(told.getTarget())
         ? ContainerNetwork.newBuilder()
             .setContainerId(told.getContainerId())
@@ -135,7 +135,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
                 "generic resources",
                 told.getGenericResourcesList(),
                 NodeReportSanitizer::generic,
-                // One count per kind and one entry per name: sums can't overflow.
+                // Keep one count per kind and one entry per name, so that sums can't overflow.
                 each ->
                     each.hasDiscreteResourceSpec()
                         ? each.getDiscreteResourceSpec().getKind()
@@ -208,7 +208,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
 
   // ---- Task statuses
 
-  /// Null if this version does not know the state.
+  /// Returns the sanitized status, or null if this version does not know the state.
   @Nullable TaskStatus status(TaskStatus told) {
     if (told.getState() == TaskState.UNRECOGNIZED) {
       intake.remark("a task in state %d, which there is not", told.getStateValue());
@@ -253,7 +253,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     return taken.addAllPorts(intake.ports(told.getPortsList())).build();
   }
 
-  /// The status as a cluster of this feature level can store it.
+  /// Converts the status to a form that a cluster of this feature level can store.
   static TaskStatus atLevel(int level, TaskStatus status) {
     if (level >= Feature.FEATURE_MACHINES_VALUE) {
       return status;

@@ -28,7 +28,7 @@ final class NodeWriteBatcher {
   /// Maximum nodes in one change set.
   static final int NODES_PER_SET = 100;
 
-  /// Maximum serialized bytes of nodes in one change set; a larger node gets its own.
+  /// Maximum serialized bytes of nodes in one change set. A larger node gets its own set.
   static final int BYTES_PER_SET = Limits.BYTES_PER_SET / 2;
 
   /// Pause before a retry when the log was unavailable or rejected a single node. For that node it
@@ -54,11 +54,11 @@ final class NodeWriteBatcher {
 
   /// Computes a node's wanted state.
   interface Wanted {
-    /// The node as it should be; null when the log already has it so.
+    /// Returns the node as it should be, or null if the log already has that version.
     @Nullable Node of(String nodeId);
   }
 
-  /// A node that was rejected although it stood alone in its set.
+  /// A node that was rejected although it was alone in its set.
   ///
   /// @param inARow consecutive rejections
   record Rejected(String nodeId, ProposalOutcome outcome, int inARow) {}
@@ -68,7 +68,7 @@ final class NodeWriteBatcher {
     dirty.add(nodeId);
   }
 
-  /// The node is no longer a member.
+  /// Forgets a node that is no longer a member.
   void forget(String nodeId) {
     dirty.remove(nodeId);
     writes.remove(nodeId);
@@ -93,7 +93,7 @@ final class NodeWriteBatcher {
     for (var id : List.copyOf(dirty)) {
       var write = writes.computeIfAbsent(id, ignored -> new Write());
       if (write.proposed || write.committedAt > state.index()) {
-        // Compared again once its pending write is visible here.
+        // The node is compared again once its pending write is visible here.
         continue;
       }
       if (now.isBefore(write.notBefore)) {
@@ -133,7 +133,7 @@ final class NodeWriteBatcher {
     return underWay.containsKey(number);
   }
 
-  /// Takes a proposal's outcome. Returns the node that was rejected alone, or null.
+  /// Handles a proposal's outcome. Returns the node that was rejected alone, or null.
   @Nullable Rejected ended(long number, ProposalOutcome outcome, Instant now) {
     var ids = underWay.remove(number);
     if (ids == null) {

@@ -26,8 +26,8 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/// Checks what agents report, and passes it on: statuses and descriptions to the log, measurements
-/// to their listeners. A [StatusException] means that the agent's session must end.
+/// Validates the agents' reports, and passes them on: statuses and descriptions to the log,
+/// measurements to their listeners. A [StatusException] means that the agent's session must end.
 ///
 /// Not thread-safe: owned by the dispatcher's core.
 final class ReportHandler {
@@ -60,7 +60,7 @@ final class ReportHandler {
     statuses.closed(session.key);
   }
 
-  /// The node is no longer a member.
+  /// Forgets a node that is no longer a member.
   void forget(String nodeId) {
     details.forget(nodeId);
   }
@@ -88,7 +88,7 @@ final class ReportHandler {
       }
       if (!task.getNodeId().equals(from.nodeId)) {
         if (task.getStatus().hasVm()) {
-          // A node may not know yet how the machine's migration has ended.
+          // A node may not know yet how the VM's migration has ended.
           continue;
         }
         throw Status.PERMISSION_DENIED
@@ -116,7 +116,8 @@ final class ReportHandler {
     // The mesh must soon stop sending connections to an unhealthy task.
     var isUrgent = MeshTable.isUnhealthy(status) && !MeshTable.isUnhealthy(task.getStatus());
     if (isNews && sameState && !isUrgent) {
-      // It may be acknowledged before it is written: a new leader hears every task's status anew.
+      // A detail may be acknowledged before it is written: a new leader gets every task's status
+      // anew.
       details.add(task.getNodeId(), task.getId(), bytes, at -> writeDetail(change, at));
       return;
     }
@@ -138,7 +139,7 @@ final class ReportHandler {
     }
   }
 
-  /// Whether the status is valid and new; others would only fill the log.
+  /// Whether the status is valid and new. Other statuses would only fill the log.
   private static boolean isNews(Task task, TaskStatus told) {
     var known = task.getStatus();
     return TaskStates.mayBecome(known.getState(), told.getState())
@@ -208,7 +209,7 @@ final class ReportHandler {
     }
   }
 
-  /// Proposes what is due.
+  /// Proposes the writes that are due.
   ///
   /// @param number supplies the next proposal number
   void write(LongSupplier number, Instant now) {
@@ -221,7 +222,7 @@ final class ReportHandler {
     }
   }
 
-  /// Takes the outcome of a proposal, unless that had no statuses.
+  /// Handles the outcome of a proposal, unless the proposal had no statuses.
   void proposed(long number, ProposalOutcome outcome, Instant now) {
     if (number == proposal) {
       switch (outcome) {

@@ -183,7 +183,8 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
             : ExecTarget.find(scope, request.getTarget());
     if (DeployerRights.limits(principal)) {
       var service = Objects.requireNonNull(now.service(task.getServiceId()));
-      new DeployerRights(principal, now, now).requirePlain(service, "you can't run commands in it");
+      new DeployerRights(principal, now, now)
+          .requireUnprivileged(service, "you can't run commands in it");
     }
     return task;
   }

@@ -48,7 +48,7 @@ public final class AssignmentBuilder {
     return desiredMoved || orphaned ? withReplica(state, after).build() : null;
   }
 
-  /// The task with everything its node needs to run it. Ended tasks carry no spec.
+  /// Returns the task with everything its node needs to run it. Ended tasks carry no spec.
   public static AssignedTask full(ClusterState state, Task task) {
     var assigned = withReplica(state, task);
     var service = state.service(task.getServiceId());
@@ -102,8 +102,8 @@ public final class AssignmentBuilder {
         .build();
   }
 
-  /// The service's ports at the task's revision. At the current revision they include the allocated
-  /// published ports. Those for routes come last.
+  /// Returns the service's ports at the task's revision. At the current revision they include the
+  /// allocated published ports. The ports for routes come last.
   public static List<PortConfig> ports(ClusterState state, Task task) {
     var service = state.service(task.getServiceId());
     var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());

@@ -14,7 +14,7 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Validates and limits the values in what nodes report.
+/// Validates and limits the values in nodes' reports.
 ///
 /// Texts are truncated, numbers clamped, and malformed or surplus list items dropped, so that one
 /// bad value hides nothing else. Only fields known to this version are copied: every manager must
@@ -53,7 +53,7 @@ public final class ReportSanitizer {
 
   private final List<String> remarks = new ArrayList<>();
 
-  /// Everything truncated, changed or dropped, for the log; empty for nothing.
+  /// Describes for the log everything that was truncated, changed or dropped. May be empty.
   public String remarks() {
     return String.join("; ", remarks);
   }
@@ -176,7 +176,7 @@ public final class ReportSanitizer {
     remark("%s with control characters", what);
     var clean = new StringBuilder(told);
     for (var i = 0; i < clean.length(); i++) {
-      if (disturbs(clean.charAt(i), lines)) {
+      if (isControlChar(clean.charAt(i), lines)) {
         clean.setCharAt(i, '\uFFFD');
       }
     }
@@ -188,7 +188,7 @@ public final class ReportSanitizer {
   /// @param lines whether line breaks and tabs are allowed
   public static boolean isPrintable(String text, boolean lines) {
     for (var i = 0; i < text.length(); i++) {
-      if (disturbs(text.charAt(i), lines)) {
+      if (isControlChar(text.charAt(i), lines)) {
         return false;
       }
     }
@@ -196,7 +196,7 @@ public final class ReportSanitizer {
   }
 
   /// Whether a terminal would interpret the character or reorder the text after it.
-  private static boolean disturbs(char c, boolean lines) {
+  private static boolean isControlChar(char c, boolean lines) {
     return (Character.isISOControl(c) && !(lines && (c == '\n' || c == '\t')))
         || (c >= '\u2028' && c <= '\u202E')
         || (c >= '\u2066' && c <= '\u2069');

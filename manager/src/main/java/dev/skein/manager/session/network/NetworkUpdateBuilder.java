@@ -15,7 +15,7 @@ final class NetworkUpdateBuilder {
   private NetworkUpdate.Builder part = NetworkUpdate.newBuilder();
   private int bytes;
 
-  /// The part to add so many bytes to.
+  /// Returns the part that has room for `more` bytes.
   NetworkUpdate.Builder room(int more) {
     if (bytes >= PART_BYTES) {
       parts.add(part.setMore(true).build());
@@ -26,7 +26,7 @@ final class NetworkUpdateBuilder {
     return part;
   }
 
-  /// The network's delta to add so many bytes to.
+  /// Returns the network's delta that has room for `more` bytes.
   NetworkDelta.Builder room(String networkId, int more) {
     var last = room(more).getNetworksCount() - 1;
     return last >= 0 && part.getNetworksBuilder(last).getNetworkId().equals(networkId)

@@ -17,14 +17,15 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/// Nodes report their own data addresses and WireGuard keys. Each belongs to the node that had it
-/// first, so that no node can take or cut another's encrypted traffic. Pure.
+/// Resolves conflicts between the data addresses and WireGuard keys that nodes report. Each belongs
+/// to the node that had it first, so that no node can take or cut another's encrypted traffic.
+/// Pure.
 public final class PeerAddressConflicts {
 
   private PeerAddressConflicts() {}
 
-  /// A node's report as the state may hold it: without another node's key, and with the time of a
-  /// new address.
+  /// Returns a node's report as the state may hold it: without another node's key, and with the
+  /// time of a new address.
   public static Node admitted(ClusterState state, Node before, Node reported, Instant now) {
     var node = reported.toBuilder();
     var key = reported.getDescription().getWireguardKey();
@@ -61,7 +62,7 @@ public final class PeerAddressConflicts {
     return peers;
   }
 
-  /// A node that is down yields to its successor. If nobody knows which was first, both yield.
+  /// A node that is down yields to its successor. If it is unknown which was first, both yield.
   private static boolean yields(ClusterState state, Node node, Node rival) {
     if (rival.getId().equals(node.getId()) || NetworkMembers.peer(rival) == null) {
       return false;

@@ -24,7 +24,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What belongs to a stack, and where its deployment stands. As in Docker, a label says which stack
+/// Finds a stack's objects and the state of its deployment. As in Docker, a label says which stack
 /// an object belongs to.
 public final class Stacks {
   public static final String LABEL = Tenant.LABEL;
@@ -131,7 +131,7 @@ public final class Stacks {
     return List.of(ChangeSets.update(Kinds.STACK, ended.build()));
   }
 
-  /// The service with exactly this name in the stack of another; null if there is none.
+  /// Returns the service with exactly this name in the stack of `spec`, or null if there is none.
   public static @Nullable Service sibling(ClusterState state, ServiceSpec spec, String name) {
     var stack = spec.getLabelsOrDefault(LABEL, "");
     var found = state.serviceByName(name);

@@ -14,11 +14,11 @@ import dev.skein.state.ClusterState;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// What the replicated state says about upgrades.
+/// Reads the upgrade's status from the replicated state.
 public final class Upgrades {
   private Upgrades() {}
 
-  /// The running or last upgrade; an empty one if there was none.
+  /// Returns the running or last upgrade, or an empty upgrade if there was none.
   public static Upgrade of(ClusterState state) {
     var cluster = state.cluster();
     return cluster == null ? Upgrade.getDefaultInstance() : cluster.getUpgrade();
@@ -29,13 +29,14 @@ public final class Upgrades {
         || upgrade.getState() == UPGRADE_STATE_ROLLING;
   }
 
-  /// The id of the node whose daemon is being replaced, or "". It must not count as down.
+  /// Returns the id of the node whose daemon is being replaced, or "". That node must not count as
+  /// down.
   public static String restarting(ClusterState state) {
     var step = isRunning(of(state)) ? unsettled(of(state)) : null;
     return step == null ? "" : step.getNodeId();
   }
 
-  /// Whether a manager may still return to an older program. The feature level must wait for that.
+  /// Whether a manager may still return to an older release. The feature level must wait meanwhile.
   public static boolean mayGoBack(ClusterState state) {
     var step = unsettled(of(state));
     var node = step == null ? null : state.node(step.getNodeId());

@@ -27,7 +27,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// Names the machines and system containers whose disks a change discards. Pure.
+/// Names the VMs and system containers whose disks a change discards. Pure.
 public final class DiskWarnings {
   private DiskWarnings() {}
 
@@ -39,22 +39,22 @@ public final class DiskWarnings {
     return between(before, before.apply(before.index() + 1, List.of(set)).state());
   }
 
-  /// For the tasks that go on in one state, and have to end in a later one.
+  /// Returns warnings for the tasks that continue in one state, and have to end in a later state.
   public static List<String> between(ClusterState before, ClusterState after) {
     return about(before, unkept(before).filter(ending(after).and(ending(before).negate())));
   }
 
-  /// For the tasks that these moves restart.
+  /// Returns warnings for the tasks that these moves restart.
   public static List<String> ofMoves(ClusterState state, List<Move> moves) {
     return about(state, unkept(state).filter(task -> restarts(moves, task)));
   }
 
-  /// For a task that is replaced.
+  /// Returns warnings for a task that is replaced.
   public static List<String> ofTask(ClusterState state, Task replaced) {
     return about(state, unkept(state).filter(replaced::equals));
   }
 
-  /// For the tasks that a job on their volumes stops.
+  /// Returns warnings for the tasks that a job on their volumes stops.
   public static List<String> ofJob(ClusterState state, VolumeJob job) {
     return about(state, unkept(state).filter(task -> stops(state, job, task)));
   }

@@ -18,12 +18,12 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What follows from the image of a virtual machine: its hardware, and the base of its kept disk.
+/// The rules for a VM's image, which determines its hardware and the base of its kept disk.
 public final class VmImageRules {
   private VmImageRules() {}
 
-  /// The spec with the hardware that its image names. The record always has the memory, so that the
-  /// guest gets what the scheduler has reserved.
+  /// Returns the spec with the hardware that its image names. The record always has the memory, so
+  /// that the guest gets what the scheduler has reserved.
   public static ServiceSpec filled(ClusterState state, ServiceSpec before, ServiceSpec spec) {
     if (!Vms.isVm(spec.getTaskTemplate())) {
       return spec;
@@ -44,7 +44,7 @@ public final class VmImageRules {
     return filled.build();
   }
 
-  /// Checks a new service, or a change of one.
+  /// Checks a new or changed service.
   public static void check(
       ClusterState state, ServiceSpec before, ServiceSpec spec, List<String> warnings)
       throws Rejection {
@@ -97,7 +97,7 @@ public final class VmImageRules {
     }
   }
 
-  /// A digest decides where both names have one. Otherwise the node compares the disks.
+  /// The digests decide if both names have one. Otherwise the node compares the disks.
   static boolean isSame(String one, String other) {
     var a = ImageName.parse(one);
     var b = ImageName.parse(other);

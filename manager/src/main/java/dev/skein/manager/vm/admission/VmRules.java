@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
 
 /// Validates the settings of virtual machines, without looking at the cluster.
 public final class VmRules {
-  /// The fields of ContainerSpec that a machine honours. Any other is refused, also a new one.
+  /// The fields of ContainerSpec that a VM honours. Any other field is refused, even a new one.
   private static final Set<String> HONOURED =
       Set.of(
           "image",
@@ -50,7 +50,7 @@ public final class VmRules {
 
   private VmRules() {}
 
-  /// Refuses a machine's settings in the task of another runtime.
+  /// Refuses VM settings in the task of another runtime.
   public static void refuse(TaskSpec task) throws Rejection {
     if (task.hasVm()
         || task.getContainerSpec().getMountsList().stream()
@@ -77,7 +77,7 @@ public final class VmRules {
     checkDisks(spec);
     var limit = task.getResources().getLimits().getMemoryBytes();
     var memory = Vms.hardware(task).getMemoryBytes();
-    // Emulation's cache of code, and the page tables: 1/256 of the guest's memory.
+    // The overhead is the emulator's code cache, and the page tables: 1/256 of the guest's memory.
     var overhead = (256 + (memory >> 28)) << 20;
     // A client can't know the memory that the image names.
     var isKnown = task.getVm().getMemoryBytes() != 0 || task.getVm().getImageLabelsCount() > 0;
@@ -137,7 +137,7 @@ public final class VmRules {
     SpecLimits.checkCount(vm.getSshKeysCount(), "SSH keys", SSH_KEYS_MAX);
     for (var i = 0; i < vm.getSshKeysCount(); i++) {
       if (!Vms.isSshKey(vm.getSshKeys(i))) {
-        // It may be a private key.
+        // The text is not quoted, because it may be a private key.
         throw invalid("SSH key %d is no public key on one line, as in authorized_keys", i + 1);
       }
     }

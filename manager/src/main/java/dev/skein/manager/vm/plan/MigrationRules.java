@@ -26,13 +26,13 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Says why a task can't migrate live, as far as that lasts: whatever room and jobs the nodes have
-/// at the moment. Pure.
+/// Finds the lasting reasons why a task can't migrate live, regardless of the nodes' current room
+/// and jobs. Pure.
 public final class MigrationRules {
-  /// The unfinished migrations that a node may take part in, as source or target.
+  /// The maximum number of unfinished migrations that a node may take part in, as source or target.
   public static final int PER_NODE_MAX = 2;
 
-  /// How often a drain or a rearrangement tries to migrate one machine, and the pause in between.
+  /// How often a drain or a rearrangement tries to migrate one VM, and the pause in between.
   public static final int ATTEMPTS_MAX = 3;
 
   public static final Duration PAUSE = Duration.ofSeconds(10);
@@ -41,12 +41,12 @@ public final class MigrationRules {
 
   private MigrationRules() {}
 
-  /// Whether the task is a started machine that some active node suits.
+  /// Whether the task is a started VM that some active node suits.
   public static boolean canMigrate(ClusterState state, Task task) {
     return task.getStatus().hasVm() && whyNot(state, task) == null;
   }
 
-  /// Why the task can migrate to no active node; null if one suits it.
+  /// Returns why the task can migrate to no active node, or null if a node suits it.
   public static @Nullable String whyNot(ClusterState state, Task task) {
     var obstacle = obstacle(state, task);
     if (obstacle != null) {
@@ -67,7 +67,7 @@ public final class MigrationRules {
     return reason;
   }
 
-  /// Why the task can't migrate to this node; null if the node suits it.
+  /// Returns why the task can't migrate to this node, or null if the node suits it.
   public static @Nullable String whyNot(ClusterState state, Task task, Node node) {
     var obstacle = obstacle(state, task);
     var misfit = obstacle == null ? misfit(state, task, node) : null;
@@ -76,13 +76,13 @@ public final class MigrationRules {
         : "node %s does not suit it: %s".formatted(NodeNames.of(node), misfit);
   }
 
-  /// Tells a user of a task that moves cold.
+  /// Returns the warning for a task that moves cold.
   public static String warning(ClusterState state, Task task, String whyNot) {
     return "%s can't migrate, and has to stop: %s"
         .formatted(ServiceStates.replicaName(state, task.getId()), whyNot);
   }
 
-  /// What ties the task to its node; null for nothing.
+  /// Returns the reason that ties the task to its node, or null if there is none.
   public static @Nullable String obstacle(ClusterState state, Task task) {
     var spec = revisions(state, task).of(task).getTask();
     if (!Vms.isVm(spec)) {
@@ -118,7 +118,7 @@ public final class MigrationRules {
         : group.obstacle(VolumeGroup.Need.MOVE);
   }
 
-  /// Why the node can't continue the machine; null if it can.
+  /// Returns why the node can't continue the VM, or null if it can.
   public static @Nullable String misfit(ClusterState state, Task task, Node node) {
     var has = node.getDescription().getVm();
     var machine = task.getStatus().getVm();
@@ -149,7 +149,7 @@ public final class MigrationRules {
     return violated.isEmpty() ? null : "the constraint '%s' does not hold".formatted(violated);
   }
 
-  /// Why one of the tasks could not even restart on the node with its kept disk; null if all could.
+  /// Returns why one of the tasks could not even restart on the node with its kept disk, or null.
   public static @Nullable String pinned(ClusterState state, List<Task> tasks, Node node) {
     for (var task : tasks) {
       var status = task.getStatus();
@@ -174,7 +174,7 @@ public final class MigrationRules {
         : "its QEMU lacks the machine type " + hardware.getMachineType();
   }
 
-  /// Orders QEMU's versions. Those that differ in the third number migrate both ways.
+  /// Orders QEMU's versions. Versions that differ only in the third number migrate both ways.
   private static int release(String version) {
     var parts = RELEASE.matcher(version);
     return parts.lookingAt()

@@ -15,15 +15,15 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What the drain of a node does with one of its tasks, if that is a virtual machine. Pure.
+/// The action that a node's drain takes for one of its tasks, if the task is a VM. Pure.
 ///
 /// @param node is drained, or is about to be
 public record VmDrainAction(ClusterState state, Node node, Task task, Instant now) {
   /// The `origin` of a drain's jobs.
   public static final String ORIGIN = "drain";
 
-  /// Whether the drain migrates the machine, now or later, so that nothing else may move it. After
-  /// the deadline it waits only for its turn, and gets no second attempt.
+  /// Whether the drain migrates the VM, now or later, so that nothing else may move it. After the
+  /// deadline the VM waits only for its turn, and gets no second attempt.
   public boolean stays() {
     if (!task.getStatus().hasVm() || node.getStatus().getShuttingDown()) {
       return false;
@@ -32,7 +32,7 @@ public record VmDrainAction(ClusterState state, Node node, Task task, Instant no
         || (hasAttempts() && (now.isBefore(deadline()) || awaitsItsTurn()));
   }
 
-  /// When the next attempt is due; null if there is none.
+  /// Returns when the next attempt is due, or null if there is none.
   public @Nullable Instant dueAt() {
     if (!hasAttempts() || Migrations.isMigrating(state, task)) {
       return null;
@@ -65,7 +65,7 @@ public record VmDrainAction(ClusterState state, Node node, Task task, Instant no
         || (target != null && MigrationRules.misfit(state, task, target) == null);
   }
 
-  /// The machine's failed migrations during this drain, oldest first.
+  /// The VM's failed migrations during this drain, oldest first.
   public List<VolumeJob> failures() {
     return Migrations.of(state, task.getId()).stream()
         .filter(job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED)

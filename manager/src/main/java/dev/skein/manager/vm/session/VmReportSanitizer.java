@@ -12,7 +12,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 
-/// As [ReportSanitizer], for what nodes say about virtual machines.
+/// Validates and limits nodes' reports about VMs, by the rules of [ReportSanitizer].
 public final class VmReportSanitizer {
   private static final int NAME_CHARS = 64;
   private static final int MACHINE_TYPES = 128;
@@ -31,7 +31,7 @@ public final class VmReportSanitizer {
         .build();
   }
 
-  /// One disk of each image comes first, so that the limit leaves images in use.
+  /// One disk of each image comes first, so that the images stay in use despite the limit.
   public static List<KeptDisk> disks(ReportSanitizer intake, List<KeptDisk> told) {
     var images = new HashSet<String>();
     var ranked = new LinkedHashSet<KeptDisk>();

@@ -20,11 +20,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 
-/// The disks of machines and the roots of system containers. Pure.
+/// The disks of VMs and the roots of system containers. Pure.
 public final class KeptDisks {
   private KeptDisks() {}
 
-  /// The images below the disks that the nodes keep, each with one such disk in words.
+  /// Returns the base images of the nodes' kept disks, each with a description of one such disk.
   public static Map<ImageName, String> images(ClusterState state) {
     var images = new HashMap<ImageName, String>();
     for (var node : ClaimHolders.of(state)) {
@@ -95,8 +95,8 @@ public final class KeptDisks {
         >= Feature.FEATURE_PROJECTS_VALUE;
   }
 
-  /// The nodes on which slots must start with their kept disks, as far as no task has claimed those
-  /// yet: where the volume has a disk, or else where the disk runs that it adopts.
+  /// Returns the nodes on which slots must start with kept disks that no task has claimed yet: the
+  /// node where the volume has a disk, or else the node that runs the disk which the volume adopts.
   public static Map<Integer, String> homes(ClusterState state, Service service) {
     var homes = new HashMap<Integer, String>();
     if (volume(service).isEmpty()) {

@@ -17,7 +17,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What follows from the live migrations of virtual machines in a state. Pure.
+/// Queries about the live migrations of VMs in a state. Pure.
 public final class Migrations {
   public static final VolumeJobType TYPE = VolumeJobType.VOLUME_JOB_TYPE_MIGRATION;
 
@@ -27,7 +27,7 @@ public final class Migrations {
     return job.getType() == TYPE;
   }
 
-  /// Costs nothing for other jobs.
+  /// Returns the unfinished migrations. Other jobs add no cost.
   public static List<VolumeJob> unfinished(ClusterState state) {
     return state.claims().valuesWithPrefix(Claims.MIGRATIONS).stream()
         .map(id -> Objects.requireNonNull(state.objects(Kinds.VOLUME_JOB).get(id)))
@@ -46,7 +46,7 @@ public final class Migrations {
         .toList();
   }
 
-  /// The machines that have yet to switch, each as it will be on its target.
+  /// Returns the VMs that have yet to switch, each as it will be on its target.
   public static List<Task> arriving(ClusterState state) {
     var tasks = new ArrayList<Task>();
     for (var job : unfinished(state)) {
@@ -66,7 +66,7 @@ public final class Migrations {
     return task.toBuilder().setNodeId(job.getTargetNodeId()).setMigrationId(job.getId()).build();
   }
 
-  /// The task with its volumes, of which it may have none.
+  /// Returns the task's volume group, which may have no volumes.
   public static VolumeGroup group(ClusterState state, Task task) {
     var group = VolumeGroup.of(state, task);
     return group.tasks().isEmpty()
@@ -74,7 +74,7 @@ public final class Migrations {
         : group;
   }
 
-  /// Why a job that has not switched must fail at once; null if it may go on.
+  /// Returns why a job that has not switched must fail at once, or null if it may go on.
   public static @Nullable String loss(ClusterState state, VolumeJob job) {
     for (var nodeId : List.of(job.getSourceNodeId(), job.getTargetNodeId())) {
       var node = state.node(nodeId);

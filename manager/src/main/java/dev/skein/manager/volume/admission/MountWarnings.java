@@ -58,7 +58,7 @@ public final class MountWarnings {
     return warnings;
   }
 
-  /// Names the replicas that a drain stops because of a path, and those that it parts from an
+  /// Names the replicas that a drain stops because of a path, and those that it separates from an
   /// anonymous volume without known data.
   public static List<String> ofDrain(ClusterState state, Node node) {
     var warnings = new ArrayList<String>();

@@ -39,7 +39,7 @@ public final class RepositoryAdmission implements KindRules<Repository> {
         Repository.newBuilder().setId(id).setSpec(asked.getSpec()).setResticId(asked.getResticId());
     check(state, repository.build());
     if (!NAME.matcher(asked.getSpec().getName()).matches()) {
-      // It is not quoted, because it may be a URL with a password.
+      // The name is not quoted, because it may be a URL with a password.
       throw invalid(
           "invalid repository name: use 1 to 64 of a-z, A-Z, 0-9, '-', '_' and '.', with a letter"
               + " or digit first");

@@ -31,14 +31,15 @@ public final class VolumeBackupRules {
   private static final int KEEP_MAX = 10_000;
   private static final int PAUSE_SECONDS_MAX = 600;
 
-  /// The state holds a copy of the command for each replica's latest backups.
+  /// The setting's size limit. The state holds a copy of its command for each replica's latest
+  /// backups.
   private static final int BYTES_MAX = 4_096;
 
   private static final Set<String> SHELL_OPERATORS = Set.of(">", ">>", "|", "&&", "||");
 
   private VolumeBackupRules() {}
 
-  /// The rules for a service that need no cluster.
+  /// Checks the rules for a service that need no cluster state.
   public static void check(ServiceSpec spec) throws Rejection {
     check(spec.getVolumeBackup());
     var obstacle = obstacle(spec);
@@ -63,7 +64,7 @@ public final class VolumeBackupRules {
         : "";
   }
 
-  /// The rules for the setting itself.
+  /// Checks the backup setting itself.
   public static void check(VolumeBackupConfig config) throws Rejection {
     if (config.getSerializedSize() > BYTES_MAX) {
       throw invalid("the backup's settings and command exceed the limit of %d bytes", BYTES_MAX);
@@ -144,7 +145,7 @@ public final class VolumeBackupRules {
     return Stream.concat(conflicts, uncovered(spec).stream()).toList();
   }
 
-  /// A warning that names the service's writable mounts of which a backup has nothing, if any.
+  /// Returns a warning that names the service's writable mounts which a backup omits, if any.
   public static List<String> uncovered(ServiceSpec spec) {
     var task = spec.getTaskTemplate();
     var mounts = task.getContainerSpec().getMountsList();
@@ -174,14 +175,14 @@ public final class VolumeBackupRules {
     } else if (mount.getVolumeOptions().getDriverConfig().getOptionsCount() > 0) {
       return "a volume with driver options";
     }
-    // A project's backups have its anonymous volumes. In other stacks, each backup names them.
+    // A project's backups include its anonymous volumes. In other stacks, each backup names them.
     var isCovered =
         VolumeLocator.volumesOf(spec.getTaskTemplate()).contains(mount.getSource())
             || (mount.getSource().isEmpty() && spec.containsLabels(Stacks.LABEL));
     return isCovered ? "" : "an anonymous volume";
   }
 
-  /// The repository of that name, or the only one if the name is empty.
+  /// Returns the repository of that name, or the only repository if the name is empty.
   public static Repository repository(ClusterState state, String name) throws Rejection {
     var names = Repositories.names(state);
     var found =

@@ -19,7 +19,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// Names the replicas that a change of a node or a service parts from their data. Pure.
+/// Names the replicas that a change of a node or a service separates from their data. Pure.
 public final class VolumeWarnings {
   private static final int NAMED_MAX = 10;
 
@@ -158,7 +158,7 @@ public final class VolumeWarnings {
         node -> requirements.constraintsHold(node.toBuilder().clearRole().build()));
   }
 
-  /// Where an earlier service of the same name has left the volumes of a new service.
+  /// Returns the nodes where an earlier service of the same name has left a new service's volumes.
   private static Map<Integer, VolumeLocator.Home> claimed(ClusterState state, Service service) {
     return VolumeLocator.of(state, service, service.getSpec().getTaskTemplate(), _ -> true);
   }

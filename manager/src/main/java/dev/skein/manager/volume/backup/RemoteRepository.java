@@ -28,7 +28,7 @@ import java.util.List;
 record RemoteRepository(VolumeQueries questions, String self) {
   private static final Duration PATIENCE = Duration.ofSeconds(90);
 
-  /// A directory may be missing on some nodes.
+  /// The maximum number of nodes to try, since a directory may be missing on some nodes.
   private static final int NODES_MAX = 3;
 
   /// The ready nodes that have restic.
@@ -56,7 +56,8 @@ record RemoteRepository(VolumeQueries questions, String self) {
     return ask(state, repository, List.of(""), repository.getResticId().isEmpty()).getResticId();
   }
 
-  /// The snapshots in one repository, or in all, with a warning for each that can't be read.
+  /// Lists the snapshots in one repository or in all, with a warning for each unreadable
+  /// repository.
   ///
   /// @param volumes empty for all
   SnapshotList list(ClusterState state, String name, List<String> volumes)

@@ -97,7 +97,7 @@ record SnapshotSelector(ClusterState state, List<VolumeSnapshot> all) {
         String.join(", ", group.volumes()));
   }
 
-  /// Tells of a snapshot that the user may have meant instead.
+  /// Warns of a snapshot that the user may have meant instead.
   List<String> warnings(VolumeSnapshot chosen) {
     return of(
             chosen.getVolume(),
@@ -117,7 +117,8 @@ record SnapshotSelector(ClusterState state, List<VolumeSnapshot> all) {
     return all.stream().filter(each -> each.getVolume().equals(volume)).filter(counts).toList();
   }
 
-  /// Those of this swarm, or else those of the swarm that it was restored from, or else all.
+  /// Returns this swarm's snapshots, or else those of the swarm that it was restored from, or else
+  /// all.
   private List<VolumeSnapshot> nearest(List<VolumeSnapshot> found) {
     for (var swarm : List.of(Repositories.swarm(state), Repositories.formerSwarm(state))) {
       var own = found.stream().filter(each -> each.getSwarm().equals(swarm)).toList();
@@ -128,7 +129,7 @@ record SnapshotSelector(ClusterState state, List<VolumeSnapshot> all) {
     return found;
   }
 
-  /// Whether this swarm has made it, before or after any restore.
+  /// Whether this swarm has made the snapshot, before or after any restore.
   private boolean isOfCluster(VolumeSnapshot snapshot) {
     return snapshot.getSwarm().startsWith(Objects.requireNonNull(state.cluster()).getId());
   }

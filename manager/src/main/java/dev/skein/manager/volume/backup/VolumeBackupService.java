@@ -93,7 +93,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
       asked.setVersion(request.getVersion());
     }
     // Nothing is created at the URL of a repository that would be refused.
-    var change = mutations.rehearse(state, saving(request.getRef(), asked)).changes().getFirst();
+    var change = mutations.dryRun(state, saving(request.getRef(), asked)).changes().getFirst();
     var repository = (change.hasCreate() ? change.getCreate() : change.getUpdate()).getRepository();
     if (!request.getUnchecked()) {
       asked.setResticId(visits.open(state, repository));
@@ -188,7 +188,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
       var group = VolumeGroup.of(state, nodeId, request.getName());
       var spec =
           Objects.requireNonNullElse(
-                  BackupStates.backer(state, group), Service.getDefaultInstance())
+                  BackupStates.backupService(state, group), Service.getDefaultInstance())
               .getSpec();
       var asked = request.getConfig();
       var config = spec.getVolumeBackup().toBuilder();

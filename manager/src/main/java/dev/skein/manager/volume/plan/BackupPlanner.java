@@ -32,15 +32,15 @@ import java.util.ArrayList;
 import java.util.HashSet;
 
 /// Begins the backups of volumes when they are due. The state keeps each replica's latest backup,
-/// so no time has two backups under any leader, and all missed times together have one.
+/// so no due time has two backups under any leader, and all missed times together get one backup.
 public record BackupPlanner(IdSource ids) implements Planner {
-  /// How often a backup that has to wait is looked at.
+  /// How often a backup that has to wait is checked.
   private static final Duration RETRY = Duration.ofSeconds(2);
 
   /// How long a backup waits for a task that is starting.
   private static final Duration START_WAIT = Duration.ofMinutes(1);
 
-  /// Schedules leave room for so many jobs, which may be the restores of a lost node.
+  /// The number of jobs that schedules leave room for, such as the restores of a lost node.
   private static final int JOBS_LEFT = 1_000;
 
   @Override
@@ -68,7 +68,7 @@ public record BackupPlanner(IdSource ids) implements Planner {
         continue;
       }
       for (var group : VolumeGroup.allOn(state, node.getId())) {
-        var service = BackupStates.backer(state, group);
+        var service = BackupStates.backupService(state, group);
         var due = service == null ? null : backups.due(service, group);
         if (service == null || due == null) {
           continue;
@@ -108,7 +108,8 @@ public record BackupPlanner(IdSource ids) implements Planner {
     }
   }
 
-  /// A backup of the group. Its snapshots say whose they are, and lack only their ids and times.
+  /// Returns a backup job for the group. Its snapshots name their owners, and lack only their ids
+  /// and times.
   public static VolumeJob.Builder draft(
       ClusterState state, VolumeGroup group, VolumeBackupConfig config) {
     var consistency = BackupSettings.consistency(config);
@@ -125,7 +126,7 @@ public record BackupPlanner(IdSource ids) implements Planner {
             .filter(ServiceSpec::hasVolumeBackup)
             .map(ServiceSpec::getVolumeBackup);
     if (settings.distinct().count() > 1) {
-      // One service's retention must not delete what another one keeps.
+      // One service's retention must not delete snapshots that another service keeps.
       job.getBackupBuilder().clearKeepLast().clearKeepDaily().clearKeepWeekly().clearKeepMonthly();
     }
     for (var volume : group.volumes()) {

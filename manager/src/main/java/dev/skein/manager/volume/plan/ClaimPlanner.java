@@ -34,16 +34,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// Records on each node which replicas last started there with a local volume. The record outlives
-/// task history and the service itself, and passes to the new node of a machine that left and
-/// joined again. A node gets a claim only through a task that the scheduler has given it.
+/// task history and the service itself, and passes to the new node of a host that left and joined
+/// again. A node gets a claim only through a task that the scheduler has given it.
 ///
 /// Runs before the planners that replace tasks.
 ///
 /// @param allows whether a node satisfies a service's constraints
 public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner {
 
-  /// Room for the claims of one node. Those of removed services give way, then new ones are
-  /// dropped.
+  /// The room for one node's claims. Claims of removed services are evicted first, then new claims
+  /// are dropped.
   public static final int BYTES_PER_NODE = 64 << 10;
 
   private record Key(String service, String volume) {}
@@ -58,8 +58,8 @@ public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner
     return plan.build();
   }
 
-  /// Plans that a node gets these claims, and that all others lose them. A node that was removed
-  /// without a trace is recorded again, because its machine has the data.
+  /// Plans that a node gets these claims, and that all other nodes lose them. A node that was
+  /// removed without a trace is recorded again, because its host has the data.
   ///
   /// @return false if nothing is left to change
   public boolean give(
@@ -113,7 +113,7 @@ public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner
     return node.toBuilder().clearVolumeClaims().addAllVolumeClaims(claims).build();
   }
 
-  /// Gives the claims of each machine's former nodes to its present node. A former node keeps them
+  /// Gives the claims of each host's former nodes to its current node. A former node keeps them
   /// until the heir's are stored, because a plan's changes may be committed one by one.
   private void inherit(
       ClusterState state, List<Node> holders, Map<String, List<VolumeClaim>> claims) {
@@ -154,7 +154,7 @@ public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner
     return slots;
   }
 
-  /// For each volume of the changed slots, the node on which each slot uses it now.
+  /// Returns, for each volume of the changed slots, the node on which each slot uses it now.
   private static Map<Key, Map<Integer, String>> uses(ClusterState state, DirtyKeys dirty) {
     var uses = new LinkedHashMap<Key, Map<Integer, String>>();
     for (var id : dirty.services()) {
@@ -176,7 +176,7 @@ public record ClaimPlanner(BiPredicate<Service, Node> allows) implements Planner
         continue;
       }
       // The newest task wins, also where the runs of a job overlap.
-      for (var task : dirty.lineages(state).of(slot).tasks()) {
+      for (var task : dirty.histories(state).of(slot).tasks()) {
         var revision = Revisions.find(service, task.getSpecVersion());
         if (revision != null
             && TaskStates.wantsToRun(task)

@@ -38,7 +38,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Migrates the virtual machines off each drained node, each by its [VmDrainAction].
+/// Migrates the VMs off each drained node, each by its [VmDrainAction].
 ///
 /// Moves the other volumes off each node that is drained with `move_volumes`, one group at a time.
 /// A group whose move has failed is tried again after a pause, on another node if there is one.
@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
 public final class DrainPlanner implements Planner {
   private static final String ORIGIN = VmDrainAction.ORIGIN;
 
-  /// An attempt may stop the replicas, so a drain does not try for ever.
+  /// The limit of attempts. An attempt may stop the replicas, so a drain does not try for ever.
   static final int ATTEMPTS_MAX = 3;
 
   static final Duration PAUSE = Duration.ofSeconds(10);
@@ -57,7 +57,7 @@ public final class DrainPlanner implements Planner {
 
   private final IdSource ids;
 
-  // An index: it is derived from the state.
+  // The nodes that are being drained. This index is derived from the state.
   private final Set<String> draining = new TreeSet<>();
 
   /// @param ids creates the ids of jobs
@@ -85,11 +85,11 @@ public final class DrainPlanner implements Planner {
             .toList();
     var migrates = false;
     for (var node : nodes) {
-      for (var task : machines(state, node)) {
+      for (var task : vms(state, node)) {
         migrates |= migrate(new VmDrainAction(state, node, task, now), rules, plan);
       }
     }
-    // The state does not show yet that machines have these migrations, or wait for them.
+    // The state does not show yet that VMs have these migrations, or wait for them.
     Predicate<Task> mayWait =
         migrates ? task -> MigrationRules.canMigrate(state, task) : _ -> false;
     for (var node : nodes) {
@@ -103,17 +103,17 @@ public final class DrainPlanner implements Planner {
     return plan.build();
   }
 
-  /// The started virtual machines of a node that have another place.
-  public static List<Task> machines(ClusterState state, Node node) {
+  /// Returns the node's started VMs that have a numbered slot, and so can run elsewhere.
+  public static List<Task> vms(ClusterState state, Node node) {
     return state.tasksOfNode(node.getId()).stream()
         .filter(task -> task.getStatus().hasVm() && TaskStates.isLive(task) && task.getSlot() > 0)
         .toList();
   }
 
-  /// Says which of the node's machines a drain can't migrate, and why.
+  /// Says which of the node's VMs a drain can't migrate, and why.
   public static List<String> warnings(ClusterState state, Node node, int max) {
     var warnings = new ArrayList<String>();
-    for (var task : machines(state, node)) {
+    for (var task : vms(state, node)) {
       var why = warnings.size() < max ? MigrationRules.whyNot(state, task) : null;
       if (why != null) {
         warnings.add(MigrationRules.warning(state, task, why));
@@ -147,8 +147,8 @@ public final class DrainPlanner implements Planner {
     }
   }
 
-  /// Whether the changes may have given a group a target, or ended what kept it from moving. A
-  /// machine can migrate only once it runs.
+  /// Whether the changes may have given a group a target, or removed an obstacle to its move. A VM
+  /// can migrate only once it runs.
   private boolean mayHaveFreed(ClusterState state, DirtyKeys dirty) {
     return dirty.volumeJobs()
         || dirty.cluster()
@@ -219,7 +219,7 @@ public final class DrainPlanner implements Planner {
     }
   }
 
-  /// A move with the default settings, without its id.
+  /// Returns a move with the default settings, without its id.
   public static VolumeJob.Builder draft(String origin, String targetId) {
     return VolumeJob.newBuilder()
         .setType(MOVE)
@@ -228,8 +228,8 @@ public final class DrainPlanner implements Planner {
         .setKeepOld(Times.proto(VolumeJobs.KEEP_OLD));
   }
 
-  /// The groups that a drain moves: those to which a replica of a present service is tied. Replicas
-  /// that are down come first. Machines that migrate take their own volumes along.
+  /// Returns the groups that a drain moves: those to which a replica of an existing service is
+  /// tied. Replicas that are down come first. VMs that migrate take their own volumes along.
   public static List<VolumeGroup> groups(ClusterState state, Node node, Instant now) {
     return VolumeGroup.allOn(state, node.getId()).stream()
         .filter(
@@ -264,7 +264,7 @@ public final class DrainPlanner implements Planner {
         || failures.stream().anyMatch(job -> job.getMessage().equals(VolumeJobs.CANCELLED));
   }
 
-  /// Why the drain of a node does not move one of its groups; null if it does, now or later.
+  /// Returns why a node's drain does not move one of its groups, or null if it does, now or later.
   public static @Nullable String obstacle(
       ClusterState state, Node node, VolumeGroup group, Instant now) {
     if (VolumeJobs.of(state, node.getId(), group.volumes()) != null) {

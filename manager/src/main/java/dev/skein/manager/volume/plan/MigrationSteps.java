@@ -18,9 +18,11 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /// Takes a live migration up to FINISHING. The dispatcher commits the switch, because the guest is
-/// paused then, and fails a job that makes no progress, because only it hears of that. Pure.
+/// paused then, and fails a job that makes no progress, because only the dispatcher sees progress.
+/// Pure.
 final class MigrationSteps {
-  /// FINISHING has the time to copy the guest's memory so often at the job's rate, or at this one.
+  /// FINISHING has time to copy the guest's memory this many times, at the job's rate or the rate
+  /// below.
   private static final int PASSES_MAX = 10;
 
   private static final long BYTES_PER_SECOND = 50L << 20;

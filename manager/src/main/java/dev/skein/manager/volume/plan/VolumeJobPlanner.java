@@ -78,7 +78,8 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
     private final ClusterState state;
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
-    // Set by a step that changes what other jobs decide on. Its commit causes the next round.
+    // Whether a step has changed data that other jobs decide on. Its commit triggers the next
+    // round.
     private boolean isOver;
 
     Round(ClusterState state, Instant now) {
@@ -86,7 +87,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
       this.now = now;
     }
 
-    /// A machine that has joined again has the seals and the copies of its former node.
+    /// A host that has joined again has the seals and the copies of its former node.
     void followHeirs(VolumeJob job) {
       var source = heir(job, job.getSourceNodeId());
       var target = heir(job, job.getTargetNodeId());
@@ -131,7 +132,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
       }
     }
 
-    /// Why the job can't go on with its nodes; null if it can, or may wait for them.
+    /// Returns why the job can't go on with its nodes, or null if it can, or may wait for them.
     private @Nullable String loss(VolumeJob job) {
       if (job.getSourceLost() && isReady(job.getSourceNodeId())) {
         return "node %s is back, and its data is newer than the backup"
@@ -199,8 +200,8 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
       isOver = true;
     }
 
-    /// Whether the job must wait for a disruption budget. One that never allows to stop all of the
-    /// job's replicas lets it go on when no other replica is missing.
+    /// Whether the job must wait for a disruption budget. A budget that never allows all of the
+    /// job's replicas to stop lets the job go on when no other replica is missing.
     private boolean isSpared(VolumeJob job) {
       var byService =
           VolumeJobs.tasksOf(state, job).stream()
@@ -211,7 +212,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
         var service = Objects.requireNonNull(state.service(tasks.getFirst().getServiceId()));
         var isLimited = service.getSpec().hasMaxUnavailable();
         var budget = DisruptionBudget.of(state, service);
-        // Without a limit, only what no user has asked for takes its turn, as in a drain.
+        // Without a limit, only a job that no user has asked for waits its turn, as in a drain.
         if (JobRuns.isJob(service)
             || budget.unavailable() == 0
             || (!isLimited && job.getOrigin().isEmpty())
@@ -232,7 +233,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
       return false;
     }
 
-    /// STOPPING and FINISHING.
+    /// Handles the phases STOPPING and FINISHING.
     private void stopped(VolumeJob job) {
       stop(job);
       var isStopping = job.getPhase() == VOLUME_JOB_PHASE_STOPPING;
@@ -263,7 +264,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
 
     private Duration timeLimit(VolumeJob job) {
       if (job.getPhase() == VOLUME_JOB_PHASE_STOPPING) {
-        // One grace period for the mesh's drain, and one for the process.
+        // Allow one grace period for the mesh's drain, and one for the process.
         return VolumeJobs.tasksOf(state, job).stream()
             .map(task -> Defaults.stopGracePeriod(revisions(task).of(task).getTask()))
             .max(Comparator.naturalOrder())
@@ -279,15 +280,15 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
           .plus(job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP ? BACKUP_PATIENCE : PATIENCE);
     }
 
-    /// Replaces the tasks like a drain, so that no restart policy has a say.
+    /// Replaces the tasks like a drain, so that no restart policy applies.
     private void stop(VolumeJob job) {
       var tasks = VolumeJobs.tasksOf(state, job).stream().filter(TaskStates::wantsToRun).toList();
       for (var slot : tasks.stream().map(Slot::of).distinct().toList()) {
-        var lineage = SlotHistory.of(state, slot);
-        var live = lineage.filling().stream().filter(TaskStates::isLive).toList();
+        var history = SlotHistory.of(state, slot);
+        var live = history.filling().stream().filter(TaskStates::isLive).toList();
         var last = live.getLast();
         var isEmptied = tasks.containsAll(live);
-        lineage.filling().stream()
+        history.filling().stream()
             .filter(task -> isEmptied || tasks.contains(task))
             .forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
         var service = revisions(last);
@@ -317,7 +318,8 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
       if (isThrough(job)) {
         plan.update(done.build());
       } else if (VolumeJobs.isLost(state, target)) {
-        // The replicas wait for it as for any node with their data, and a restore can free them.
+        // The replicas wait for the target as for any node with their data, and a restore can free
+        // them.
         var message =
             "node %s was lost just after the switch%s"
                 .formatted(

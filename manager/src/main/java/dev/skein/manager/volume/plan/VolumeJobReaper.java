@@ -25,13 +25,13 @@ import java.util.stream.Stream;
 /// Removes finished jobs. A job stays while one of its nodes has work in it. So do the latest
 /// backup and the latest successful backup of each volume, which say when the next one is due.
 public final class VolumeJobReaper implements Planner {
-  /// How long other jobs stay, and how many.
+  /// How long other jobs are kept, and how many.
   static final Duration HISTORY = Duration.ofDays(1);
 
   static final int HISTORY_MAX = 1_000;
 
-  /// The managers don't learn when a volume without a replica is removed, so they keep only so many
-  /// of those backups.
+  /// The number of backups that are kept for volumes without a replica. The managers don't learn
+  /// when such a volume is removed.
   private static final int UNUSED_MAX = 2_000;
 
   private static final Comparator<VolumeJob> LAST_ENDED_FIRST =
@@ -39,7 +39,7 @@ public final class VolumeJobReaper implements Planner {
           .thenComparing(VolumeJobs.BY_AGE)
           .reversed();
 
-  /// A replica's volume wherever it is; without a claim, a node's volume.
+  /// Identifies a replica's volume wherever it is, or a node's volume if it has no claim.
   private record Subject(String owner, String volume, int slot) {}
 
   @Override

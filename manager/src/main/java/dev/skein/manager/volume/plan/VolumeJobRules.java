@@ -44,7 +44,7 @@ public final class VolumeJobRules {
     this.migrations = new ArrayList<>(Migrations.unfinished(state));
   }
 
-  /// Chooses targets. It counts the jobs that were begun here.
+  /// Returns the chooser of targets, which counts the jobs that were begun here.
   public VolumeTargets targets() {
     return targets;
   }
@@ -97,8 +97,8 @@ public final class VolumeJobRules {
     return job;
   }
 
-  /// A new live migration, to be created in the state. This is the one answer to whether a machine
-  /// can migrate to a node now. Only the free disk space is not in the state.
+  /// Returns a new live migration, to be created in the state. Only this method decides whether a
+  /// VM can migrate to a node now. The free disk space is the only input that is not in the state.
   ///
   /// @param draft has the id and the settings. Without a target, the best one is chosen
   /// @param avoided nodes to choose only if no other can take the machine
@@ -134,7 +134,7 @@ public final class VolumeJobRules {
     return job;
   }
 
-  /// Why the node can't begin a migration of the task now; null if it can.
+  /// Returns why the node can't begin a migration of the task now, or null if it can.
   private @Nullable String busy(Task task, String nodeId) {
     var name = VolumeJobs.nodeName(state, nodeId);
     if (migrations.stream().filter(job -> VolumeJobs.hasWork(job, nodeId)).count()
@@ -169,7 +169,7 @@ public final class VolumeJobRules {
         .collect(Collectors.joining("; ", "no node can take it now (", ")"));
   }
 
-  /// The job as it is cancelled.
+  /// Returns the job as cancelled.
   public static VolumeJob cancelled(VolumeJob job, Instant now) throws Rejection {
     if (!VolumeJobs.isBeforeSwitch(job)) {
       throw Rejection.precondition(
@@ -236,8 +236,8 @@ public final class VolumeJobRules {
             && !job.getTargetNodeId().equals(job.getSourceNodeId()));
   }
 
-  /// Why the job can't go on with the group as it is now; null if it can. The planner asks again
-  /// before it stops the tasks, and before the switch.
+  /// Returns why the job can't go on with the group as it is now, or null if it can. The planner
+  /// asks again before it stops the tasks, and before the switch.
   static @Nullable String obstacle(
       ClusterState state, VolumeJob job, VolumeGroup group, VolumeTargets targets) {
     if (!changesNode(job)) {

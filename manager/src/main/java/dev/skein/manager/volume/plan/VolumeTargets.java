@@ -54,7 +54,7 @@ public final class VolumeTargets {
           && !target.equals(job.getSourceNodeId())) {
         var group = VolumeGroup.of(state, job.getSourceNodeId(), job.getVolumesList());
         if (Migrations.is(job)) {
-          // The board counts the machine itself.
+          // The trial placement already counts the VM itself.
           coming.computeIfAbsent(target, _ -> new ArrayList<>()).add(group);
         } else {
           reserve(group, target);
@@ -66,7 +66,7 @@ public final class VolumeTargets {
         .forEach(task -> board.remove(task, task.getNodeId()));
   }
 
-  /// Why the node can't do its part in a job of this type; null if it can.
+  /// Returns why the node can't do its part in a job of this type, or null if it can.
   public static @Nullable String lack(Node node, VolumeJobType type) {
     var program = type == VolumeJobType.VOLUME_JOB_TYPE_MOVE ? "rsync" : "restic";
     if (Features.level(node) < Feature.FEATURE_MACHINES_VALUE) {
@@ -87,8 +87,8 @@ public final class VolumeTargets {
     return "it can't run %s: %s".formatted(program, reason);
   }
 
-  /// Why a job can't bring the group to another node; null if it can. The managers
-  /// know neither the node's free space, nor its volumes that no replica uses.
+  /// Returns why a job can't bring the group to another node, or null if it can. The managers know
+  /// neither the node's free space, nor its volumes that no replica uses.
   public @Nullable String refusal(VolumeGroup group, Node node, VolumeJobType type) {
     if (node.getId().equals(group.nodeId())) {
       return group.volumes().isEmpty() ? "it is there already" : "the volume is there already";
@@ -173,7 +173,7 @@ public final class VolumeTargets {
     return refusal;
   }
 
-  /// One task for each replica that is to run.
+  /// Returns one task for each replica that is to run.
   private static Collection<Task> replicas(VolumeGroup group) {
     var replicas = new TreeMap<Slot, Task>();
     group.tasks().stream()

@@ -19,16 +19,17 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// What is wrong with the cluster's volumes, and which command helps. Each list is bounded. Pure.
+/// Describes the problems of the cluster's volumes, and the commands that help. Each list is
+/// bounded. Pure.
 public record VolumeProblems(ClusterState state, Instant now) {
   private static final int SHOWN_MAX = 10;
 
-  /// Leaves room for the advice in a line of the doctor.
+  /// The length limit of a reason, which leaves room for the advice in a line of the doctor.
   private static final int REASON_CHARS_MAX = 500;
 
   private static final Duration STOPPED_LONG = Duration.ofMinutes(10);
 
-  /// Explains the failed and overdue backups, and counts those that are too many.
+  /// Explains the failed and overdue backups, and only counts those beyond the limit.
   public List<String> badBackups(List<BackupStates.Status> volumes) {
     var bad = volumes.stream().filter(it -> it.health().isBad()).toList();
     var texts = new ArrayList<String>();
@@ -41,7 +42,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
     return texts;
   }
 
-  /// Sentences about a failed or overdue backup.
+  /// Describes a failed or overdue backup.
   ///
   /// @param forAdmin adds the advice and the reason, which may quote a command's output
   public String backup(BackupStates.Status volume, boolean forAdmin) {
@@ -79,7 +80,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
   }
 
   /// Names the volumes without a schedule, first those that have no backup at all, and then those
-  /// that wait for their first scheduled one.
+  /// that wait for their first scheduled backup.
   public List<String> missingBackups(List<BackupStates.Status> volumes) {
     var texts = new ArrayList<String>();
     var unscheduled =

@@ -54,10 +54,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/// Lists the volumes of all nodes and their jobs, and begins moves and migrations. Only the leader
-/// can serve it. Each call blocks its own virtual thread.
+/// Lists the volumes of all nodes and their jobs, and begins moves and migrations. Runs only on the
+/// leader. Each call blocks its own virtual thread.
 public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolumesImplBase {
-  /// For a node that measures or deletes many files.
+  /// The timeout for a node that measures or deletes many files.
   private static final Duration PATIENCE = Duration.ofMinutes(10);
 
   private static final int JOBS_LISTED_MAX = 1_000;
@@ -208,7 +208,8 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
         .getInventory();
   }
 
-  /// The job keeps the volumes that were measured: it is refused if its replicas have got more.
+  /// Begins a move of the volumes that were measured. It is refused if their replicas have gained
+  /// volumes.
   private record Move(VolumeJob checked, String volume, Instant now) implements Mutation.WithRules {
     @Override
     public Admitted decide(ClusterState state) throws Rejection {
@@ -247,7 +248,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     return list.build();
   }
 
-  /// A command may hold a password, and so may what it or a task has printed.
+  /// A command may hold a password, and so may its output or a task's output.
   private static VolumeJobStatus.Builder withoutValues(VolumeJobStatus.Builder status) {
     var job = status.clearWaiting().getJobBuilder();
     if (job.getBackup().getCommandCount() > 0) {

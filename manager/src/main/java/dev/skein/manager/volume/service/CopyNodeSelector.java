@@ -26,7 +26,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
 
-/// Finds the node of a volume that `skein cp` names, and chooses one for a new volume.
+/// Finds the node of a volume that `skein cp` names, and chooses a node for a new volume.
 public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Volumes {
   @Override
   public CopyRequest locate(ClusterState state, Principal principal, CopyRequest request)
@@ -90,8 +90,9 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
     }
   }
 
-  /// The node with the other data of a replica that mounts the volume. Otherwise a node that suits
-  /// the volume's services: if possible one with volumes of the same stack, and with the most room.
+  /// Chooses the node with the other data of a replica that mounts the volume. Otherwise chooses a
+  /// node that suits the volume's services: if possible with volumes of the same stack, and with
+  /// the most room.
   static Node choose(ClusterState state, String name, Map<String, VolumeInventory> inventories)
       throws Rejection {
     Predicate<Node> suits =

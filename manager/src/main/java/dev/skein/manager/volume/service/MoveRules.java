@@ -51,7 +51,7 @@ final class MoveRules {
         .setVerifyAll(request.getVerifyAll());
   }
 
-  /// The job, as far as the state allows it.
+  /// Returns the job, checked as far as the state allows.
   ///
   /// @param draft has its source and its target
   static VolumeJob job(ClusterState state, VolumeJob draft, String volume, Instant now)
@@ -70,7 +70,7 @@ final class MoveRules {
     return new VolumeJobRules(state, now).begin(draft.toBuilder(), group);
   }
 
-  /// Checks the job against what its nodes have, and returns the size of its volumes.
+  /// Checks the job against its nodes' inventories, and returns the size of its volumes.
   static long bytes(
       ClusterState state, VolumeJob job, VolumeInventory source, VolumeInventory target)
       throws Rejection {

@@ -46,7 +46,7 @@ record TaskMigration(
         target == null
             ? MigrationRules.whyNot(state, task)
             : MigrationRules.whyNot(state, task, target);
-    // A lack of room or a busy node is no reason to stop a machine.
+    // A lack of room or a busy node is no reason to stop a VM.
     if (lasting == null || !request.getCold()) {
       try {
         var job = new VolumeJobRules(state, now).migrate(draft, task, List.of());

@@ -21,10 +21,10 @@ import org.jspecify.annotations.Nullable;
 
 /// Finds the node that has a volume. A node's own answer counts; for a silent node, its claims do.
 public record VolumeFinder(VolumeQueries questions) {
-  /// For an inventory without measurements. It is well below the deadline of a call.
+  /// The timeout for an inventory without measurements, well below the deadline of a call.
   static final Duration PATIENCE = Duration.ofSeconds(5);
 
-  /// The only member that has the volume. It may be down.
+  /// Returns the only member that has the volume. That node may be down.
   ///
   /// @param nodeRef the node that the user has named, or empty
   /// @param flag with which the user can name one
@@ -38,7 +38,7 @@ public record VolumeFinder(VolumeQueries questions) {
         state, nodes, questions.inventories(nodes, List.of(), PATIENCE), name, nodeRef, flag);
   }
 
-  /// As [#find], when the nodes have answered.
+  /// Works like [#find], once the nodes have answered.
   static Node among(
       ClusterState state,
       List<Node> nodes,

@@ -14,11 +14,11 @@ import java.time.Instant;
 import java.util.List;
 import java.util.TreeSet;
 
-/// Shows a job on volumes to users. Pure.
+/// Shows a volume job to users. Pure.
 public final class VolumeJobViews {
   private VolumeJobViews() {}
 
-  /// The status. It has a progress only if the job waits for a node that is down.
+  /// Returns the job's status, which has a progress only if the job waits for a node that is down.
   public static VolumeJobStatus.Builder of(ClusterState state, VolumeJob job) {
     var status =
         VolumeJobStatus.newBuilder()

@@ -22,7 +22,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Joins what a node says about its volumes with what the state knows of them. Pure.
+/// Joins a node's report about its volumes with the state's data about them. Pure.
 final class VolumeRows {
   private final ClusterState state;
   private final BackupStates backups;
@@ -66,7 +66,7 @@ final class VolumeRows {
     return rows;
   }
 
-  /// A removed service keeps its claims, but is not named. A global service has none.
+  /// A removed service keeps its claims, but is not named. A global service has no claims.
   private List<String> replicas(VolumeGroup group, String name) {
     var claims =
         BackupStates.claimsOf(state, group, name).stream()

@@ -40,8 +40,8 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Sends each node its orders for the jobs on volumes, and takes its reports. A commit costs
-/// nothing while no node has work.
+/// Sends each node its orders for volume jobs, and receives its reports. A commit costs nothing
+/// while no node has work.
 ///
 /// Not thread-safe: owned by the dispatcher's core.
 public final class VolumeFeed implements NodeFeed {
@@ -50,34 +50,34 @@ public final class VolumeFeed implements NodeFeed {
   /// How long a migration may make no progress once its disks are copied. The guest may be paused.
   private static final Duration STALL_MAX = Duration.ofMinutes(1);
 
-  /// The same before, which includes the pull of the image.
+  /// How long a migration may make no progress before that, which includes the pull of the image.
   private static final Duration COPYING_STALL_MAX = Duration.ofMinutes(10);
 
   private final FeedOutput output;
   private final VolumeReportWriter writes = new VolumeReportWriter();
 
-  /// The nodes that have a session, and a program that takes orders.
+  /// The nodes that have a session, and a release that accepts orders.
   private final Set<String> subscribed = new HashSet<>();
 
-  /// By node: the latest orders of its session.
+  /// The latest orders sent in each node's session, by node id.
   private final Map<String, List<VolumeOrder>> sent = new HashMap<>();
 
-  /// By node: the jobs in which it has work.
+  /// The jobs in which each node has work, by node id.
   private final Map<String, Set<String>> jobsOf = new TreeMap<>();
 
-  /// By job, while a node has work in it.
+  /// The leader's data about each job in which a node has work, by job id.
   private final Map<String, Heard> heard = new HashMap<>();
 
   /// The nodes whose orders may have changed.
   private final Set<String> dirty = new TreeSet<>();
 
-  /// By migration that has not switched: when it fails unless a node reports something new. Null
-  /// until the next flush, which knows the time.
+  /// The time at which each migration that has not switched fails, unless a node reports something
+  /// new. The time is null until the next flush, which knows the current time.
   private final Map<String, @Nullable Instant> stallsAt = new TreeMap<>();
 
   private ClusterState state;
 
-  /// What only the leader knows of a job.
+  /// The data about a job that only the leader has.
   private static final class Heard {
     private int port;
     private VolumeReport source = VolumeReport.getDefaultInstance();
@@ -134,7 +134,7 @@ public final class VolumeFeed implements NodeFeed {
     }
   }
 
-  /// A job's nodes may change: it passes to a machine that has joined again.
+  /// A job's nodes may change, because a job passes to a host that has joined again.
   private void index(@Nullable VolumeJob before, @Nullable VolumeJob after) {
     if (before != null) {
       stallsAt.remove(before.getId());
@@ -165,7 +165,7 @@ public final class VolumeFeed implements NodeFeed {
         .toList();
   }
 
-  /// Takes a report, unless it is about another phase or about a job of other nodes.
+  /// Accepts a report, unless it is about another phase or about a job of other nodes.
   private void reported(String nodeId, VolumeReport told) {
     var job = state.objects(Kinds.VOLUME_JOB).get(told.getJobId());
     var known = heard.get(told.getJobId());
@@ -206,7 +206,7 @@ public final class VolumeFeed implements NodeFeed {
     return all;
   }
 
-  /// Sends the orders that have changed, and proposes what the nodes have reported.
+  /// Sends the orders that have changed, and proposes the nodes' reports.
   @Override
   public void flush(Instant now) {
     dirty.stream().filter(subscribed::contains).forEach(this::send);
@@ -240,7 +240,7 @@ public final class VolumeFeed implements NodeFeed {
     return first;
   }
 
-  /// Sends a node its orders, unless its session has had the same.
+  /// Sends a node its orders, unless its session already got the same orders.
   private void send(String nodeId) {
     var orders = new ArrayList<VolumeOrder>();
     for (var id : jobsOf.getOrDefault(nodeId, Set.of())) {

@@ -39,7 +39,7 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
   private static final int ANSWER_BYTES_MAX = 4 << 20;
   private static final int ERROR_CHARS_MAX = 4_096;
 
-  /// What the nodes have answered, by their ids.
+  /// The nodes' answers, by node id.
   ///
   /// @param problems for each other node, a sentence that names it
   public record Inventories(Map<String, VolumeInventory> byNode, Map<String, String> problems) {}
@@ -147,12 +147,12 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
     }
   }
 
-  /// Passes an answer on; false if nobody waits for it from this node.
+  /// Passes an answer on. Returns false if nobody waits for it from this node.
   public boolean deliver(String from, VolumeAnswer answer) {
     return requests.deliver(from, answer.getId(), checked(answer));
   }
 
-  /// A part of an inventory would hide volumes, so an answer counts in whole or not at all.
+  /// A partial inventory would hide volumes, so an answer counts in whole or not at all.
   private static VolumeAnswer checked(VolumeAnswer answer) {
     if (answer.getSerializedSize() > ANSWER_BYTES_MAX) {
       return error(

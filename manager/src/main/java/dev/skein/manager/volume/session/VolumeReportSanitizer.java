@@ -13,7 +13,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 
-/// As [ReportSanitizer], for reports about jobs on volumes.
+/// Validates and limits reports about volume jobs, by the rules of [ReportSanitizer].
 public final class VolumeReportSanitizer {
   private static final int MESSAGE_CHARS = 1_024;
 
@@ -41,7 +41,7 @@ public final class VolumeReportSanitizer {
     return left;
   }
 
-  /// The report with only what its node may say about the job.
+  /// Returns the report with only the fields that its node may set for the job.
   static VolumeReport report(VolumeReport told, VolumeJob job, boolean runsRestic) {
     var intake = new ReportSanitizer();
     var taken =
@@ -79,7 +79,8 @@ public final class VolumeReportSanitizer {
     return taken.build();
   }
 
-  /// The job says whose snapshot it is, which the retention goes by. The node adds the id and time.
+  /// The job names the snapshot's owner, which the retention goes by. The node adds the id and
+  /// time.
   private static VolumeSnapshot made(
       ReportSanitizer intake, VolumeSnapshot wanted, VolumeReport told) {
     for (var each : told.getSnapshotsList()) {

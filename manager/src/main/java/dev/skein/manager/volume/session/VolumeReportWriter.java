@@ -34,11 +34,11 @@ final class VolumeReportWriter {
   /// Pause after a refused write, unless the job or its task changes earlier.
   private static final Duration RETRY_AFTER = Duration.ofMillis(250);
 
-  /// By job.
+  /// The pending writes by job id.
   private final Map<String, Write> writes = new TreeMap<>();
 
   private static final class Write {
-    /// By node.
+    /// The reports by node id.
     private final Map<String, VolumeReport> reports = new TreeMap<>();
 
     private long proposal;
@@ -111,7 +111,7 @@ final class VolumeReportWriter {
     return task == null ? List.of(job.getVersion()) : List.of(job.getVersion(), task.getVersion());
   }
 
-  /// The one commit that gives a paused machine to its target, or else fails the job.
+  /// Returns the single commit that gives a paused VM to its target, or else fails the job.
   private static List<Change> switched(
       ClusterState state, VolumeJob job, VolumeReport report, Instant now) {
     var loss = Migrations.loss(state, job);
@@ -173,7 +173,7 @@ final class VolumeReportWriter {
     if (report.getCopied()) {
       return job.toBuilder().setUploading(true).build();
     }
-    // The results count once, or two nodes would overwrite each other's for ever.
+    // The results count once, or two nodes would overwrite each other's results for ever.
     if (phase == (isTarget ? job.getTargetDone() : job.getSourceDone())) {
       return job;
     }

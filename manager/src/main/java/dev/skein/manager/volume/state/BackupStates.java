@@ -26,8 +26,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// When volumes were backed up, and whether their backups need attention. A volume's history is
-/// that of its replicas, so it follows a move. Made for one state and one time; pure.
+/// Says when volumes were backed up, and whether their backups need attention. A volume's history
+/// is that of its replicas, so it follows a move. Made for one state and one time; pure.
 public final class BackupStates {
   /// A backup is overdue after one more interval of its schedule, within these bounds.
   private static final Duration GRACE_MIN = Duration.ofMinutes(1);
@@ -37,10 +37,10 @@ public final class BackupStates {
   /// A time further ahead comes from a wrong clock, and must not suspend backups.
   private static final Duration AHEAD_MAX = Duration.ofMinutes(1);
 
-  /// How long a failed backup by hand is reported, if no service has a setting for the volume.
+  /// How long a failed manual backup is reported, if no service has a setting for the volume.
   private static final Duration FAILURE_BY_HAND = Duration.ofDays(1);
 
-  /// How the backups of a volume stand.
+  /// The health of a volume's backups.
   public enum Health {
     OK,
     UNSCHEDULED,
@@ -97,7 +97,8 @@ public final class BackupStates {
     return onNodesWith(_ -> true);
   }
 
-  /// Those of [#all] whose backup has failed or is overdue. Visits only the nodes with backups.
+  /// Returns the entries of [#all] whose backup has failed or is overdue. Reads only nodes with
+  /// backups.
   public List<Status> bad() {
     var tried = jobs.keySet().stream().map(List::getFirst).collect(Collectors.toSet());
     Predicate<String> hasBackups =
@@ -123,13 +124,13 @@ public final class BackupStates {
     return all;
   }
 
-  /// One volume of a group, which need not have replicas.
+  /// Returns the status of one volume of a group, which need not have replicas.
   public Status of(VolumeGroup group, String volume) {
     var claims = claimsOf(state, group, volume);
     var history = history(group.nodeId(), List.of(volume), claims);
     var done = latest(history, job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE);
     var ended = latest(history, job -> VolumeJobs.isFinished(job) && !isCancelled(job));
-    var service = backer(state, group);
+    var service = backupService(state, group);
     var health = service == null || cron(service) == null ? Health.UNSCHEDULED : Health.OK;
     var problem = "";
     if (ended != null && ended.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED) {
@@ -242,7 +243,7 @@ public final class BackupStates {
 
   /// The service whose setting applies to the whole group: by name, the first with a schedule, or
   /// else the first with a setting. Null if none has one.
-  public static @Nullable Service backer(ClusterState state, VolumeGroup group) {
+  public static @Nullable Service backupService(ClusterState state, VolumeGroup group) {
     return users(state, group).stream()
         .filter(service -> service.getSpec().hasVolumeBackup())
         .min(
@@ -283,7 +284,7 @@ public final class BackupStates {
     return claims;
   }
 
-  /// Whether a task's replica may have a backup: by its service's setting, or by hand.
+  /// Whether a task's replica may have a backup, either by its service's setting or a manual one.
   public static boolean isBackedUp(ClusterState state, Task task) {
     var spec =
         Objects.requireNonNullElse(state.service(task.getServiceId()), Service.getDefaultInstance())

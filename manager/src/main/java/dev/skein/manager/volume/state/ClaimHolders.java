@@ -14,13 +14,13 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The nodes that can hold volume claims: the members, and the removed nodes whose machines may
-/// join again. Pure.
+/// The nodes that can hold volume claims: the members, and the removed nodes whose hosts may join
+/// again. Pure.
 public final class ClaimHolders {
-  /// Room for all removed nodes in the cluster's object. The oldest give way.
+  /// The room for all removed nodes in the cluster's object. The oldest are evicted.
   static final int REMOVED_BYTES_MAX = 192 << 10;
 
-  /// A machine that left without telling the managers may join again before they find it down.
+  /// A host that left without telling the managers may join again before they find it down.
   static final Duration OVERLAP_MAX = Duration.ofMinutes(5);
 
   private ClaimHolders() {}
@@ -47,7 +47,7 @@ public final class ClaimHolders {
             .orElse(null);
   }
 
-  /// The node as which the machine of `former` has joined again; null if there is none.
+  /// Returns the node as which the host of `former` has joined again, or null if there is none.
   public static @Nullable Node heir(ClusterState state, Node former) {
     if (NodeStates.isDown(former)) {
       for (var node : state.nodes().values()) {
@@ -59,8 +59,8 @@ public final class ClaimHolders {
     return null;
   }
 
-  /// Whether `heir` is the machine of `former`, which left and joined again. A node that was a
-  /// member beside `former` has only a copy of its disk, for example from a machine image.
+  /// Whether `heir` is the host of `former`, which left and joined again. A node that was a member
+  /// beside `former` has only a copy of its disk, for example from a VM image.
   private static boolean succeeds(Node heir, Node former) {
     return NodeStates.isReady(heir)
         && heir.getDescription().getFormerNodeIdsList().contains(former.getId())
@@ -68,8 +68,8 @@ public final class ClaimHolders {
             .isAfter(Times.instant(heir.getCreatedAt()).plus(OVERLAP_MAX));
   }
 
-  /// The cluster's object with the claims of a node that is being removed; null if it keeps none.
-  /// The disk of an ephemeral node is not expected back.
+  /// Returns the cluster's object with the claims of a node that is being removed, or null if it
+  /// keeps none. The disk of an ephemeral node is not expected back.
   public static @Nullable Cluster afterRemoval(ClusterState state, Node node) {
     var cluster = state.cluster();
     if (cluster == null

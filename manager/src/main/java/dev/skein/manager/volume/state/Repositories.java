@@ -8,11 +8,11 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// The repositories for backups of volumes, and what they use. Pure.
+/// The repositories for backups of volumes, and the secrets that they use. Pure.
 public final class Repositories {
   private Repositories() {}
 
-  /// Sorted.
+  /// Returns the repositories' names, sorted.
   public static List<String> names(ClusterState state) {
     return state.objects(Kinds.REPOSITORY).values().stream()
         .map(repository -> repository.getSpec().getName())
@@ -20,8 +20,9 @@ public final class Repositories {
         .toList();
   }
 
-  /// The spec with a repository, if its backups name none: the one that the service has had, or
-  /// else the cluster's only one. It is stored, so that adding a second repository changes nothing.
+  /// Returns the spec with a repository, if its backups name none: the service's previous
+  /// repository, or else the cluster's only one. The choice is stored, so that adding a second
+  /// repository changes nothing.
   public static ServiceSpec filled(ClusterState state, ServiceSpec before, ServiceSpec spec) {
     if (!spec.hasVolumeBackup() || !spec.getVolumeBackup().getRepository().isEmpty()) {
       return spec;
@@ -48,14 +49,14 @@ public final class Repositories {
     return null;
   }
 
-  /// The name under which this swarm stores its snapshots. A restored swarm has its own, so that a
-  /// drill neither adds to the original's snapshots nor deletes them.
+  /// Returns the name under which this swarm stores its snapshots. A restored swarm has its own
+  /// name, so that a test restore neither adds to the original's snapshots nor deletes them.
   public static String swarm(ClusterState state) {
     var cluster = Objects.requireNonNull(state.cluster());
     return swarm(cluster.getId(), cluster.getRestoration().getIndex());
   }
 
-  /// The same for the swarm that this one was restored from, or else for itself.
+  /// Returns that name for the swarm that this swarm was restored from, or else for this swarm.
   public static String formerSwarm(ClusterState state) {
     var cluster = Objects.requireNonNull(state.cluster());
     return swarm(cluster.getId(), cluster.getRestoration().getFormerIndex());

@@ -20,7 +20,8 @@ public final class RepositoryCredentials {
     return of(state, repository);
   }
 
-  /// Refuses if one of its secrets does not exist. The repository need not be in the state.
+  /// Refuses if one of the repository's secrets does not exist. The repository need not be in the
+  /// state.
   public static RepositoryAccess of(ClusterState state, Repository repository) throws Rejection {
     var spec = repository.getSpec();
     return RepositoryAccess.newBuilder()

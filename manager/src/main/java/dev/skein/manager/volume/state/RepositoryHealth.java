@@ -11,14 +11,14 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 
-/// How the checks of a repository stand at one time. Pure.
+/// The status of a repository's checks at one time. Pure.
 public record RepositoryHealth(Repository repository, Instant now) {
   private static final Duration INTERVAL = Duration.ofDays(7);
 
-  /// A failed check is repeated after this time, and a check that is later by it is overdue.
+  /// A failed check is repeated after this time, and a check that is this late is overdue.
   private static final Duration GRACE = Duration.ofHours(6);
 
-  /// Leaves out the repositories that no node has opened yet. Empty if the cluster is too old.
+  /// Returns the repositories that a node has opened, or none if the cluster is too old.
   public static List<RepositoryHealth> all(ClusterState state, Instant now) {
     return Features.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE
         ? List.of()

@@ -53,7 +53,7 @@ public final class UnclaimedVolumes {
     isInProject = Stacks.isInProject(state, service);
   }
 
-  /// The homes of the service's replicas by slot: their own, and those found for the others.
+  /// Returns the homes of the service's replicas by slot: their own, or else those found for them.
   public Map<Integer, Home> homes() {
     var own = VolumeLocator.of(state, service, spec, allowed);
     var sources = sources();
@@ -66,7 +66,7 @@ public final class UnclaimedVolumes {
     var taken = new HashSet<String>();
     own.values().forEach(home -> taken.add(home.node().getId()));
     var slots = openSlots(own.keySet(), taken);
-    // The successor of a service gets each slot's data, before any slot takes what is left.
+    // The successor of a service gets each slot's data, before any slot takes the remaining data.
     for (var matching : List.of(true, false)) {
       for (var slot : slots) {
         var home = homes.containsKey(slot) ? null : find(sources, slot, matching, own, taken);
@@ -172,7 +172,7 @@ public final class UnclaimedVolumes {
         continue;
       }
       var inUse = others.stream().filter(claim -> user(claim) != null).toList();
-      if (inUse.stream().anyMatch(this::isOfSharer)) {
+      if (inUse.stream().anyMatch(this::isSharedVolumeClaim)) {
         return List.of();
       } else if (!inUse.isEmpty()) {
         inUse.stream()
@@ -200,7 +200,7 @@ public final class UnclaimedVolumes {
         .anyMatch(claimed -> NodePaths.overlap(claimed, volume));
   }
 
-  /// The service that still mounts what it has claimed; null if there is none.
+  /// Returns the service that still mounts the source of its claim, or null if there is none.
   private @Nullable Service user(VolumeClaim claim) {
     var other = state.serviceByName(claim.getService());
     return other != null && VolumeLocator.mounts(other, claim.getVolume()) ? other : null;
@@ -222,7 +222,7 @@ public final class UnclaimedVolumes {
   }
 
   /// The scheduler places the services of a project that have [SharedVolumes] as a group.
-  private boolean isOfSharer(VolumeClaim claim) {
+  private boolean isSharedVolumeClaim(VolumeClaim claim) {
     var other = user(claim);
     return isInProject
         && other != null
@@ -266,8 +266,8 @@ public final class UnclaimedVolumes {
     return new Home(node, found.toBuilder().setService(name).setVolume(source).build());
   }
 
-  /// The members that a task without a home should try first, because they have one of its volumes,
-  /// although with no data that is known of. The node of the slot's last task comes first.
+  /// Returns the members that a task without a home should try first, because they have one of its
+  /// volumes, although with no known data. The node of the slot's last task comes first.
   public List<Node> preferred(Task task) {
     var volumes =
         VolumeLocator.volumesOf(spec).stream()
@@ -286,7 +286,7 @@ public final class UnclaimedVolumes {
         isInProject
             && spec.getContainerSpec().getMountsList().stream()
                 .anyMatch(AnonymousVolumes::isAnonymous);
-    // Several replicas that each make a volume of one name are there to be spread.
+    // Several replicas that each create a volume of the same name are meant to be spread.
     var seeksNamed = last.isEmpty() && !service.getSpec().getVolumeRoaming();
     var isAlone = SharedVolumes.tasks(service.getSpec()) == 1;
     var nodes = new ArrayList<Node>();

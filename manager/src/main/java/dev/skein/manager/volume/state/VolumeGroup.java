@@ -39,7 +39,7 @@ public record VolumeGroup(
     List<VolumeClaim> claims,
     List<Task> tasks,
     Map<Need, String> obstacles) {
-  /// What a job does to a group. Each includes those before it.
+  /// The access that a job needs to a group. Each level includes the earlier levels.
   public enum Need {
     /// Reads the files while the tasks stay.
     READ,
@@ -70,7 +70,7 @@ public record VolumeGroup(
     return of(state, nodeId, List.of(volume));
   }
 
-  /// The groups of several volumes as one.
+  /// Returns the groups of several volumes, merged into one group.
   public static VolumeGroup of(ClusterState state, String nodeId, List<String> volumes) {
     return new Uses(state, nodeId).take(volumes);
   }
@@ -125,7 +125,7 @@ public record VolumeGroup(
     return TaskTemplates.expanded(source, service, node, task);
   }
 
-  /// A removed service has only its name.
+  /// Returns the claim's service. A removed service has only its name.
   private static Service serviceOf(ClusterState state, VolumeClaim claim) {
     var service = state.serviceByName(claim.getService());
     return service != null
@@ -135,7 +135,7 @@ public record VolumeGroup(
             .build();
   }
 
-  /// Why a job with this need can't have the group, as a sentence; null if it can.
+  /// Returns a sentence on why a job with this need can't have the group, or null if it can.
   public @Nullable String obstacle(Need need) {
     return Stream.of(Need.values())
         .filter(each -> each.compareTo(need) <= 0)
@@ -145,7 +145,7 @@ public record VolumeGroup(
         .orElse(null);
   }
 
-  /// The replicas of claims, as `db.1`.
+  /// Returns the names of the claims' replicas, such as `db.1`.
   public static List<String> replicas(List<VolumeClaim> claims) {
     return claims.stream()
         .flatMap(

@@ -25,9 +25,9 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What follows from the moves, backups and restores of volumes in a state. Pure.
+/// Queries about the moves, backups and restores of volumes in a state. Pure.
 public final class VolumeJobs {
-  /// Oldest first.
+  /// Orders jobs oldest first.
   public static final Comparator<VolumeJob> BY_AGE =
       Comparator.comparing(VolumeJob::getCreatedAt, Times::compare).thenComparing(VolumeJob::getId);
 
@@ -54,7 +54,7 @@ public final class VolumeJobs {
         || job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP;
   }
 
-  /// The unfinished jobs, oldest first. Costs nothing for the finished ones.
+  /// Returns the unfinished jobs, oldest first. Finished jobs add no cost.
   public static List<VolumeJob> unfinished(ClusterState state) {
     return claiming(state).filter(job -> !isFinished(job)).toList();
   }
@@ -77,8 +77,9 @@ public final class VolumeJobs {
         .orElse(null);
   }
 
-  /// The jobs during which no task with their volumes may start. A target that is lost after the
-  /// switch holds nothing: its replicas wait for it like all that have their data there.
+  /// Returns the jobs during which no task with their volumes may start. A target that is lost
+  /// after the switch blocks nothing: its replicas wait for it like all replicas that have their
+  /// data there.
   public static List<VolumeJob> holding(ClusterState state) {
     return claiming(state)
         .filter(job -> job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
@@ -117,7 +118,7 @@ public final class VolumeJobs {
         VolumeGroup.volumesOf(state, task, job.getSourceNodeId()), job.getVolumesList());
   }
 
-  /// Whether a job on the node that has ended may have created the task, in place of one that it
+  /// Whether an ended job on the node may have created the task, in place of a task that it
   /// stopped. The phases don't tell, because a task and its job are not committed together.
   public static boolean hasCreated(ClusterState state, Task task, String nodeId) {
     return state.objects(Kinds.VOLUME_JOB).values().stream()
@@ -156,12 +157,12 @@ public final class VolumeJobs {
         || (isTarget && job.getTargetDoneValue() < last);
   }
 
-  /// The job in another phase.
+  /// Returns the job in another phase.
   public static VolumeJob.Builder entering(VolumeJob job, VolumeJobPhase phase, Instant now) {
     return job.toBuilder().setPhase(phase).setPhaseSince(Times.timestamp(now));
   }
 
-  /// The job as it is undone. It must be [before the switch][#isBeforeSwitch].
+  /// Returns the job as failed, to be undone. It must be [before the switch][#isBeforeSwitch].
   public static VolumeJob failed(VolumeJob job, String reason, Instant now) {
     return entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_FAILED, now).setMessage(reason).build();
   }
@@ -172,7 +173,7 @@ public final class VolumeJobs {
     return node == null ? nodeId : NodeNames.of(node);
   }
 
-  /// For example `the move of volume data to node w2 (job ID)`.
+  /// Describes a job, for example `the move of volume data to node w2 (job ID)`.
   public static String describe(ClusterState state, VolumeJob job) {
     var volumes = String.join(", ", job.getVolumesList());
     return "the %s%s (job %s)"

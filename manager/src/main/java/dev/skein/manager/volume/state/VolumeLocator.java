@@ -50,13 +50,14 @@ public final class VolumeLocator {
               NodeNames.of(node));
     }
 
-    /// For example `volume data on node w1`.
+    /// Describes the home, for example `volume data on node w1`.
     public String describe(ClusterState state, int slot) {
       return NodePaths.describe(volume(state, slot)) + " on node " + NodeNames.of(node);
     }
 
-    /// Whether the task would start while an earlier one of its replica still writes to the volume:
-    /// one that ran on while its node was cut off, or one of a service that was just removed.
+    /// Whether the task would start while an earlier task of its replica still writes to the
+    /// volume: a task that ran on while its node was cut off, or a task of a service that was just
+    /// removed.
     public boolean isOccupied(Task task, ClusterState state) {
       // A task that is only to be ready waits for its predecessor anyway, and may pull meanwhile.
       if (NodeStates.isDown(node) || task.getDesiredState() != TaskState.TASK_STATE_RUNNING) {
@@ -82,7 +83,7 @@ public final class VolumeLocator {
     }
   }
 
-  /// The volumes in which tasks keep data on their node for their successors. Not among them:
+  /// Returns the volumes in which tasks keep data on their node for their successors. This excludes
   /// anonymous volumes, those named after one task, and those on a server or in memory.
   public static List<String> volumesOf(TaskSpec spec) {
     return spec.getContainerSpec().getMountsList().stream()
@@ -120,7 +121,8 @@ public final class VolumeLocator {
         && !service.hasOneOff();
   }
 
-  /// The sources for claims of those among a node's volumes that are a replica's anonymous volumes.
+  /// Returns the claim sources for those of a node's volumes that are a replica's anonymous
+  /// volumes.
   public static List<String> anonymous(Service service, int slot, List<String> volumes) {
     var name = service.getSpec().getName();
     return volumes.stream()
@@ -138,7 +140,7 @@ public final class VolumeLocator {
     if (NodePaths.isPath(source)) {
       return NodePaths.of(spec).keySet().stream().anyMatch(it -> NodePaths.overlap(it, source));
     }
-    // The managers don't know the image's volumes, so only another mount ends an anonymous one.
+    // The managers don't know the image's volumes, so only another mount ends an anonymous volume.
     return volumesOf(spec).contains(source)
         || (AnonymousVolumes.isName(source)
             && !AnonymousVolumes.isReplaced(source, spec.getContainerSpec().getMountsList()));

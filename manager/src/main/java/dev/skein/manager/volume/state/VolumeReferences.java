@@ -103,7 +103,7 @@ public final class VolumeReferences {
   }
 
   /// Whether only other members have the service's claims to the volume. A claim of a removed node,
-  /// or of this machine's former node, does not show that another copy exists.
+  /// or of this host's former node, does not show that another copy exists.
   private static boolean isElsewhere(
       ClusterState state, Service service, Node node, String volume) {
     var holders =

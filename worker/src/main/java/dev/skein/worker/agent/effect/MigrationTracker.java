@@ -5,12 +5,11 @@ import dev.skein.worker.runtime.RunningTask;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/// What the agent must know of tasks that change their node while they run. Thread-safe; calls
-/// block.
+/// Tracks the tasks that change their node while they run. Thread-safe; calls block.
 public interface MigrationTracker {
   MigrationTracker NONE = new MigrationTracker() {};
 
-  /// Hears that a task which is no longer this node's is about to be stopped.
+  /// Announces the stop of a task that no longer belongs to this node.
   default void stopping(String taskId) {}
 
   /// Continues a task that its assignment shows as migrated to this node. It may have ended.
@@ -18,7 +17,7 @@ public interface MigrationTracker {
     throw new IOException("the node no longer has the task");
   }
 
-  /// Waits while a migration slows or pauses the task. Returns something else after each such time.
+  /// Waits while a migration slows or pauses the task. The result changes after each such wait.
   default @Nullable Object awaitCalm(String taskId) throws InterruptedException {
     return null;
   }

@@ -51,7 +51,7 @@ public final class TaskStateMachine {
       return new Step(move(fresh, TaskState.TASK_STATE_SHUTDOWN, "shutdown", "", now), List.of());
     }
     if (TaskStates.isBefore(TaskState.TASK_STATE_READY, observed.getState())) {
-      // It was started here before, and a task never starts again.
+      // The task was started here before, and a task never starts again.
       return new Step(
           move(fresh, TaskState.TASK_STATE_FAILED, "lost", "the node no longer has the task", now),
           List.of());
@@ -113,7 +113,7 @@ public final class TaskStateMachine {
     return !task.assignment().getTask().getMigrationId().isEmpty();
   }
 
-  /// Also for a task that is no longer wanted: its guest gets a regular stop.
+  /// Takes over a migrated task, even an unwanted one, whose guest then gets a regular stop.
   private static Step takeOver(WorkerTask task) {
     return new Step(
         task.withOperation(Operation.START).withHeld(true), List.of(TaskEffect.TAKE_OVER));
@@ -296,7 +296,7 @@ public final class TaskStateMachine {
     }
   }
 
-  /// The task one step further, or null when there is nothing to do now.
+  /// Returns the task one step further, or null when there is nothing to do now.
   private static @Nullable WorkerTask proceed(
       WorkerTask task, List<TaskEffect> effects, Instant now) {
     if (task.operation() != Operation.NONE) {

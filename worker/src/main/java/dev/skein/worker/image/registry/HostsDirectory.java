@@ -49,7 +49,7 @@ record HostsDirectory(Path directory, Path bundle, ImageName image) {
           "header",
           "override_path");
 
-  /// Where to ask for an image, in order.
+  /// Returns the hosts to ask for an image, in order.
   ///
   /// @param roots the `certs.d` directories
   /// @throws IOException naming the file that is wrong
@@ -96,7 +96,7 @@ record HostsDirectory(Path directory, Path bundle, ImageName image) {
     }
   }
 
-  /// The registry itself. With certificates, even one on this machine speaks HTTPS.
+  /// Returns the registry itself. With certificates, even a local registry speaks HTTPS.
   private RegistryHost own(List<String> authorities, List<String> client)
       throws IOException, GeneralSecurityException {
     var usual = authorities.isEmpty() && client.isEmpty();
@@ -161,7 +161,7 @@ record HostsDirectory(Path directory, Path bundle, ImageName image) {
     return api;
   }
 
-  /// A text, or all texts in nested arrays.
+  /// Returns the value if it is a text, or else all texts in its nested arrays.
   private static List<String> texts(@Nullable Object value) {
     return switch (value) {
       case null -> List.of();

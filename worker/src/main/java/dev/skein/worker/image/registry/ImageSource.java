@@ -4,7 +4,7 @@ import dev.skein.proto.v1.Blob;
 import java.io.IOException;
 import java.io.InputStream;
 
-/// Where one pull gets the parts of its image. Thread-safe; calls block.
+/// The source of an image's manifests and layers for one pull. Thread-safe; calls block.
 public interface ImageSource {
   /// The digest that the image's tag has now, or "" if only its manifest tells.
   default String currentDigest() throws IOException {
@@ -20,12 +20,12 @@ public interface ImageSource {
   /// A layer from `offset` on. The caller checks its digest.
   InputStream layer(Blob layer, long offset) throws IOException;
 
-  /// Tells that a layer had another digest. Returns whether to read it again from its start.
+  /// Reports that a layer had the wrong digest. Returns whether to read the layer again.
   default boolean wasWrong(Blob layer) throws IOException {
     return false;
   }
 
-  /// Whether nobody else can give its layers again, so that the node keeps them packed as well.
+  /// Whether no other source has the layers, so that the node must also keep them packed.
   default boolean isOnlyCopy() {
     return false;
   }

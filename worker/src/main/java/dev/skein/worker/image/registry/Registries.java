@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// How this node reaches registries. Its files are read anew each time, so a change needs no
+/// The settings for reaching registries. Their files are read anew each time, so a change needs no
 /// restart.
 ///
 /// @param dockerConfig the file in which `login` keeps the node's own logins

@@ -29,7 +29,7 @@ public final class Registry implements ImageSource, AutoCloseable {
           "application/vnd.docker.distribution.manifest.list.v2+json",
           "application/vnd.docker.distribution.manifest.v2+json");
 
-  /// As many as containerd makes for one request.
+  /// The number of attempts for one request, as in containerd.
   static final int ATTEMPTS = 5;
 
   /// Docker's limit for a manifest; configurations of images get the same.
@@ -55,7 +55,7 @@ public final class Registry implements ImageSource, AutoCloseable {
     this.patience = patience;
   }
 
-  /// Takes a small document as it came.
+  /// Reads a small document from its bytes as they arrived.
   public interface Reader<T> {
     /// Checks and converts the document.
     ///
@@ -85,7 +85,7 @@ public final class Registry implements ImageSource, AutoCloseable {
     return answer.header("Docker-Content-Digest");
   }
 
-  /// If the reader refuses it, the next host is asked.
+  /// Reads a configuration. If the reader refuses it, the next host is asked.
   @Override
   public <T> T manifest(String reference, Reader<T> reader) throws IOException {
     return ask(
@@ -93,7 +93,7 @@ public final class Registry implements ImageSource, AutoCloseable {
         host -> read(host.ask("GET", manifestPath(reference), MANIFESTS), reader));
   }
 
-  /// If the reader refuses it, the next host is asked.
+  /// Reads a configuration. If the reader refuses it, the next host is asked.
   @Override
   public <T> T config(Blob config, Reader<T> reader) throws IOException {
     return ask("pull", host -> read(host.ask("GET", blobPath(config), ANYTHING), reader));
@@ -119,7 +119,7 @@ public final class Registry implements ImageSource, AutoCloseable {
     }
   }
 
-  /// Returns if the registry accepts the login.
+  /// Throws unless the registry accepts the login.
   void checkLogin() throws IOException {
     ask(hosts, host -> host.ask("GET", "/", ANYTHING)).close();
   }
@@ -212,7 +212,7 @@ public final class Registry implements ImageSource, AutoCloseable {
     return asked == null ? Duration.ofSeconds(attempt) : asked;
   }
 
-  /// Throws if the caller has lost interest, however short the pause.
+  /// Pauses, and throws if the caller was interrupted, however short the pause.
   private void pause(Duration length) throws InterruptedIOException {
     try {
       if (!closed.await(length.toMillis(), TimeUnit.MILLISECONDS)) {

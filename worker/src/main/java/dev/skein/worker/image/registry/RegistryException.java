@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// A registry refused, or failed too often. Whatever was worth repeating has been repeated.
+/// A registry refused a request, or failed too often. All useful retries have been made.
 public final class RegistryException extends IOException {
   private final int status;
   private final @Nullable Duration retryAfter;
@@ -23,12 +23,12 @@ public final class RegistryException extends IOException {
     retryAfter = null;
   }
 
-  /// Whether it wants another login.
+  /// Whether the registry wants another login.
   public boolean isDenied() {
     return status == 401 || status == 403;
   }
 
-  /// Whether it does not have what was asked for.
+  /// Whether the registry lacks the requested object.
   public boolean isNotFound() {
     return status == 404;
   }
@@ -38,8 +38,8 @@ public final class RegistryException extends IOException {
     return status == 408 || status == 429 || (status >= 500 && status != 501 && status != 505);
   }
 
-  /// Whether the server may dislike only the request's method. A signed address that is meant for
-  /// GET refuses other methods with 403.
+  /// Whether the server may have refused only the request's method. A signed address that is meant
+  /// for GET refuses other methods with 403.
   boolean mayBeForMethod() {
     return status == 400 || status == 403 || status == 405 || status == 501;
   }

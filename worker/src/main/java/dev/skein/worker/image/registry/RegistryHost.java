@@ -7,7 +7,7 @@ import java.util.TreeMap;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
-/// One place where a registry's images are: the registry itself, or a mirror.
+/// A server that has a registry's images: the registry itself, or a mirror.
 ///
 /// @param api such as `https://registry.example/v2`
 /// @param mirror whether it is somebody else's, and must not see the registry's login

@@ -35,7 +35,7 @@ final class RegistryHostClient implements AutoCloseable {
     return host;
   }
 
-  /// An answer with the status 200 or 206.
+  /// Sends a request, and returns an answer with the status 200 or 206.
   ///
   /// @param path below the API's root
   RegistryResponse ask(String method, String path, Map<String, String> headers) throws IOException {

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 record RegistryResponse(URI from, Cancellable request, ClassicHttpResponse response)
     implements AutoCloseable {
 
-  /// As many as containerd follows.
+  /// The number of redirects that are followed, as in containerd.
   static final int REDIRECTS_MAX = 10;
 
   private static final int ERROR_BYTES_MAX = 4096;
@@ -100,7 +100,7 @@ record RegistryResponse(URI from, Cancellable request, ClassicHttpResponse respo
             AuthChallengeParser.INSTANCE.parse(
                 ChallengeType.TARGET, text, new ParserCursor(0, text.length())));
       } catch (ParseException e) {
-        // Another header may be of use.
+        // Another header may have a valid challenge.
       }
     }
     return challenges.stream()
@@ -119,7 +119,7 @@ record RegistryResponse(URI from, Cancellable request, ClassicHttpResponse respo
     return parameters;
   }
 
-  /// Where a redirect leads, which closes the answer; null for any other answer.
+  /// Returns the target of a redirect and closes the answer. Returns null for other answers.
   ///
   /// @param followed how many redirects led here
   @Nullable URI redirect(int followed) throws IOException {
@@ -188,7 +188,7 @@ record RegistryResponse(URI from, Cancellable request, ClassicHttpResponse respo
       var message = errors.get(0).getAsJsonObject().get("message").getAsString();
       return " (" + UserText.oneLine(message) + ")";
     } catch (IOException | RuntimeException e) {
-      // Not the answer of a registry.
+      // The body is not a registry's error document.
       return "";
     }
   }

@@ -46,15 +46,15 @@ import org.jspecify.annotations.Nullable;
 /// Sends single HTTP requests with one host's TLS settings. It tries every address of a name, and
 /// leaves redirects, logins and retries to its callers. Thread-safe.
 final class RegistryTransport implements AutoCloseable {
-  /// For each address. A lookup that a user waits for then still has time for the second address.
+  /// The limit for each address. A lookup that a user waits for can still try a second address.
   private static final Timeout CONNECT_LIMIT = Timeout.ofSeconds(8);
 
   private static final Timeout SILENCE_LIMIT = Timeout.ofSeconds(60);
   private static final int HEADER_BYTES_MAX = 32 << 10;
   private static final int HEADERS_MAX = 200;
 
-  /// The library's debug log quotes the headers with logins. Held, because the JDK forgets the
-  /// level of a logger that nobody has.
+  /// The library's debug log quotes the headers with logins. This field holds the logger, because
+  /// the JDK forgets the level of an unreferenced logger.
   private static final Logger LIBRARY = Logger.getLogger("org.apache.hc");
 
   static {
@@ -75,7 +75,7 @@ final class RegistryTransport implements AutoCloseable {
             .setDefaultConnectionConfig(
                 ConnectionConfig.custom().setConnectTimeout(CONNECT_LIMIT).build())
             .setDefaultTlsConfig(TlsConfig.custom().setHandshakeTimeout(SILENCE_LIMIT).build())
-            // Made when needed, so that plain HTTP loads no authorities.
+            // The TLS context is made when needed, so that plain HTTP loads no authorities.
             .setTlsSocketStrategy(
                 (socket, name, port, settings, context) ->
                     tls(host).upgrade(socket, name, port, settings, context));
@@ -139,7 +139,7 @@ final class RegistryTransport implements AutoCloseable {
     try {
       var answer = new RegistryResponse(to, request, client.executeOpen(null, request, context));
       if (to.getScheme().equalsIgnoreCase("https") && context.getSSLSession() == null) {
-        // The library hands on a proxy's refusal of the tunnel, which is not the server's word.
+        // The library returns a proxy's refusal of the tunnel, which is not the server's answer.
         answer.close();
         throw new IOException("the proxy answered " + answer.status());
       }

@@ -111,7 +111,7 @@ record TokenEndpoint(
         }
       }
     } catch (JsonParseException e) {
-      // Reported below.
+      // The failure is reported below.
     }
     throw new IOException(server + " answered a login with no token");
   }

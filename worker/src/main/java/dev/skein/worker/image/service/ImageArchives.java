@@ -138,7 +138,7 @@ public record ImageArchives(ContainerRuntime runtime) implements NodeImages {
 
   private static Blob download(
       ImageName name, ImageSource source, Descriptor layer, SpoolFiles files) throws IOException {
-    // Other nodes give layers only to one that the registry has shown the manifest.
+    // Other nodes send layers only to a node to which the registry has shown the manifest.
     var remote = new RemoteImage(name, source);
     var _ = remote.path(remote.top());
     var file = files.written(out -> Blob.copy(() -> source.layer(RemoteImage.blob(layer), 0), out));

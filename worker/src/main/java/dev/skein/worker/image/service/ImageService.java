@@ -42,12 +42,12 @@ import org.slf4j.LoggerFactory;
 
 /// The node's images for its API, and their removal when the disk fills up. Thread-safe.
 public final class ImageService extends ImagesGrpc.ImagesImplBase {
-  /// The daemon's variable that says above how many percent of the disk unused images go.
+  /// The variable with the disk usage, in percent, above which unused images are removed.
   public static final String PRESSURE_VARIABLE = "SKEIN_IMAGE_GC_PERCENT";
 
   private static final Logger LOG = LoggerFactory.getLogger(ImageService.class);
 
-  /// As kubelet has it.
+  /// The default threshold is kubelet's.
   private static final int PRESSURE_PERCENT = 85;
 
   /// A user waits for the lookup of a digest, and can do without it.
@@ -57,10 +57,10 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
 
   private static final int LINES_MAX = 16;
 
-  /// For so long after its download, other nodes are likely to ask for a layer.
+  /// Other nodes are likely to ask for a layer for this long after its download.
   private static final Duration PULL_UNDER_WAY = Duration.ofMinutes(2);
 
-  /// How often the layers of failed pulls leave the cache.
+  /// The time between two removals of failed pulls' layers from the cache.
   private static final Duration LAYERS_PERIOD = Duration.ofHours(1);
 
   private final ContainerRuntime runtime;
@@ -97,7 +97,7 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
     try {
       var full = diskPercent().orElse(0) > pressurePercent;
       var transfers = runtime.transfers();
-      // The cache first: other nodes can do without it. It may be on another disk.
+      // The cache goes first, because other nodes can do without it. It may be on another disk.
       if (full || (transfers != null && transfers.cache().diskPercent() > pressurePercent)) {
         collectLayers(Set::of, PULL_UNDER_WAY);
       }
@@ -147,7 +147,7 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
     return removal;
   }
 
-  /// How full the disk of images is, from 0 to 100; empty on a node without images.
+  /// Returns the usage of the images' disk in percent, or empty on a node without images.
   public OptionalDouble diskPercent() throws IOException {
     return runtime.hasImages()
         ? OptionalDouble.of(runtime.images().records().diskPercent())

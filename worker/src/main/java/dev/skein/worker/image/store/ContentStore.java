@@ -29,27 +29,26 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.function.LongConsumer;
 
-/// Manifests, configurations and packed layers, by digest. containerd checks each digest before it
-/// takes a file over. What was written of a file whose download broke off is kept, and gone on
-/// with.
+/// Stores manifests, configurations and packed layers by digest. containerd checks each digest
+/// before it takes a file over. An interrupted download keeps its bytes, and resumes after them.
 ///
 /// @param containerd under a lease, or the garbage collection takes what nothing refers to yet
 public record ContentStore(Containerd containerd) {
 
   private static final int CHUNK_BYTES = 1 << 20;
 
-  /// In a document. Each takes up to a hundred times as much memory as it has bytes; real images
-  /// have some hundreds.
+  /// The most JSON values in a document. Each value takes up to a hundred times as much memory as
+  /// it has bytes; real images have some hundreds.
   static final int VALUES_MAX = 20_000;
 
-  /// Where the bytes come from.
+  /// The source of a file's bytes.
   @FunctionalInterface
   interface Source {
     /// The bytes from `offset` on.
     InputStream from(long offset) throws IOException;
   }
 
-  /// What a digest of the store looks like.
+  /// Returns the digest of the bytes in the store's notation.
   static String digest(byte[] bytes) {
     return "sha256:" + Sha256.hex(bytes);
   }
@@ -158,7 +157,7 @@ public record ContentStore(Containerd containerd) {
     }
   }
 
-  /// How many bytes containerd has then.
+  /// Sends one request, and returns the number of bytes that containerd then has.
   private static long exchange(
       BlockingClientCall<WriteContentRequest, WriteContentResponse> call, WriteContentRequest next)
       throws StatusException, InterruptedException {

@@ -62,7 +62,7 @@ public final class ImageInventory {
       }
       return new Entry(stored, document, layers);
     } catch (IOException e) {
-      // It must still be possible to remove it.
+      // An incomplete image must still be removable.
       LOG.warn("the image {} is incomplete: {}", name, e.getMessage());
       return new Entry(stored, new JsonObject(), List.of());
     }

@@ -47,10 +47,10 @@ record ImagePull(
 
   private static final Logger LOG = LoggerFactory.getLogger(ImagePull.class);
 
-  /// As many layers at once as Docker loads.
+  /// The number of parallel downloads, as in Docker.
   private static final int DOWNLOADS_MAX = 3;
 
-  /// Attempts in a row that bring no new byte.
+  /// The most attempts in a row that may bring no new byte.
   private static final int ATTEMPTS = 5;
 
   private static final Duration RETRY = Duration.ofSeconds(1);
@@ -59,7 +59,7 @@ record ImagePull(
   private static final String LAYER = "containerd.io/gc.ref.content.l.";
   private static final String SNAPSHOT = "containerd.io/gc.ref.snapshot." + Containerd.SNAPSHOTTER;
 
-  /// Pulls and unpacks the image, and returns what its name stands for.
+  /// Pulls and unpacks the image, and returns the descriptor that its name resolves to.
   Descriptor run() throws IOException {
 
     var remote = new RemoteImage(name, source);
@@ -76,7 +76,7 @@ record ImagePull(
     var labels = new HashMap<String, String>();
     if (source.isOnlyCopy()) {
       for (var layer : layers) {
-        // It may have been unpacked for another image.
+        // The layer may have been unpacked for another image.
         store(layer, Map.of(), offset -> source.layer(RemoteImage.blob(layer), offset));
         labels.put(LAYER + labels.size(), layer.getDigest());
       }
@@ -236,7 +236,7 @@ record ImagePull(
             "diff.v1.Diff/Apply",
             ApplyRequest.newBuilder().setDiff(packed).addAllMounts(mounts).build(),
             ApplyResponse.getDefaultInstance(),
-            // A second more for each 8 MiB, as a layer may be a machine's disk.
+            // The limit grows by a second for each 8 MiB, because a layer may be a VM's disk.
             Containerd.LATER.plusSeconds(Math.min(packed.getSize(), 1L << 40) >> 23));
     if (!applied.getApplied().getDigest().equals(unpacked)) {
       throw new IOException(

@@ -28,21 +28,21 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What containerd has of this node's images. An image has a record `REPOSITORY@DIGEST`, and one
-/// for each tag. Thread-safe; calls block.
+/// Reads and writes containerd's records of images. An image has a record `REPOSITORY@DIGEST`, and
+/// one for each tag. Thread-safe; calls block.
 public final class ImageRecords {
   private static final int CACHED_MAX = 64;
 
   private final Containerd containerd;
 
-  /// By the image's digest, so never stale. Saves each task three calls.
+  /// This cache is keyed by digest, so it is never stale. It saves each task three calls.
   private final Map<String, JsonObject> documents = new ConcurrentHashMap<>();
 
   ImageRecords(Containerd containerd) {
     this.containerd = containerd;
   }
 
-  /// What the image's name stands for on this node, or null.
+  /// Returns the descriptor that the image's name resolves to on this node, or null.
   public @Nullable Descriptor stored(ImageName name) throws ContainerdException {
     try {
       var request = IdRequest.newBuilder().setId(name.canonical().toString()).build();
@@ -113,7 +113,7 @@ public final class ImageRecords {
     return content().read(manifestDigest(name, digest));
   }
 
-  /// Of the manifest for this machine. A pull keeps only the indexes that lead to it.
+  /// Returns the digest of this host's manifest. A pull keeps only the indexes above it.
   public String manifestDigest(ImageName name, String digest) throws IOException {
     var content = content();
     var top = content.read(digest);
@@ -139,7 +139,7 @@ public final class ImageRecords {
     return path.isEmpty() ? digest : path.getLast();
   }
 
-  /// The image as its files in containerd tell; null when something of it is missing.
+  /// Reads an image from its files in containerd. Returns null if a part of it is missing.
   @Nullable UnpackedImage unpacked(ImageName name, String digest) throws IOException {
     try {
       var document = document(name, digest);
@@ -187,7 +187,7 @@ public final class ImageRecords {
         .toList();
   }
 
-  /// The image with a name, or else with an id that begins so.
+  /// Finds the image with this name, or else with an id that has this prefix.
   public Optional<Stored> find(String ref) throws ContainerdException {
     var all = all();
     var name = ImageName.parse(ref).canonical();
@@ -224,7 +224,7 @@ public final class ImageRecords {
     containerd.delete("images.v1.Images/Delete", name.toString());
   }
 
-  /// How full the disk with the layers is, from 0 to 100.
+  /// Returns the usage of the layers' disk in percent.
   public double diskPercent() throws IOException {
     var root =
         containerd

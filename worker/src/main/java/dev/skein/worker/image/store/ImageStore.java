@@ -33,10 +33,10 @@ public final class ImageStore {
 
   private static final Logger LOG = LoggerFactory.getLogger(ImageStore.class);
 
-  /// A pull that a killed daemon left behind: containerd removes what it had stored.
+  /// After this time, containerd removes the content of a pull that a killed daemon left.
   private static final Duration LEASE = Duration.ofHours(24);
 
-  /// How long one request may pause in all. Registries limit rates by the second or the minute.
+  /// The total pause of one request. Registries limit rates by the second or the minute.
   private static final Duration PATIENCE = Duration.ofMinutes(2);
 
   private final Containerd containerd;
@@ -79,7 +79,7 @@ public final class ImageStore {
     return found == null ? null : records.unpacked(found.names().getFirst(), found.id());
   }
 
-  /// As [#current], but if that fails, the image that is here under the name is taken.
+  /// Returns [#current], or the local image with this name if that call fails.
   public UnpackedImage get(String text, Waiter waiter) throws IOException {
     var name = ImageName.parse(text);
     try {
@@ -110,7 +110,7 @@ public final class ImageStore {
               return joined;
             });
     try {
-      // Of all waiters, the first to get here begins it.
+      // The first waiter to get here begins the pull.
       Thread.ofVirtual().name("pull-" + name).start(pull.image);
       return await(pull.image, name);
     } finally {
@@ -172,7 +172,7 @@ public final class ImageStore {
         });
   }
 
-  /// What is done with an image's source while that is open.
+  /// Work that reads an image's source while the source is open.
   @FunctionalInterface
   public interface Reading<T> {
     T read(ImageSource source) throws IOException;
@@ -231,7 +231,7 @@ public final class ImageStore {
   }
 
   private void release(String lease) {
-    // A call of an interrupted thread fails, and what a stopped pull has stored must go too.
+    // Calls of an interrupted thread fail, but a stopped pull's content must be removed too.
     var stopped = Thread.interrupted();
     try {
       containerd.delete("leases.v1.Leases/Delete", lease);

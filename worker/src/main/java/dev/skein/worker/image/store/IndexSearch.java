@@ -15,13 +15,13 @@ import org.jspecify.annotations.Nullable;
 
 /// One search through an image's index, whose entries may be indexes again.
 final class IndexSearch {
-  /// Indexes within one another.
+  /// The deepest nesting of indexes.
   static final int DEPTH_MAX = 8;
 
-  /// Documents that one search reads.
+  /// The most documents that one search reads.
   static final int DOCUMENTS_MAX = 64;
 
-  /// This machine's, in the words of images.
+  /// This host's architecture, as images name it.
   private static final String ARCHITECTURE =
       switch (System.getProperty("os.arch", "")) {
         case "x86_64" -> "amd64";
@@ -29,7 +29,7 @@ final class IndexSearch {
         default -> System.getProperty("os.arch", "");
       };
 
-  /// Where the documents are.
+  /// The source of the documents.
   interface Source {
     /// The document with a digest, or null if the source lacks it.
     @Nullable JsonObject read(String digest) throws IOException;
@@ -45,8 +45,8 @@ final class IndexSearch {
     this.source = source;
   }
 
-  /// The digests that lead from a document to the manifest for this machine; none if the document
-  /// is that manifest. Null if the source lacks a part of the way.
+  /// Returns the digests that lead from a document to the manifest for this host, and none if the
+  /// document is that manifest. Returns null if the source lacks a document on the way.
   @Nullable List<String> path(JsonObject top) throws IOException {
     return path(top, 1);
   }

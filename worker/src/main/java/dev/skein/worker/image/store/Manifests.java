@@ -40,7 +40,7 @@ public final class Manifests {
     return document.has("manifests");
   }
 
-  /// What an index lists.
+  /// An entry of an index.
   ///
   /// @param platform null if the index names none
   /// @param variant of the platform's processor, or ""
@@ -124,7 +124,7 @@ public final class Manifests {
     return layers;
   }
 
-  /// For each layer the name of its snapshot: it tells the layer and all below it.
+  /// Returns the name of each layer's snapshot, which identifies the layer and all below it.
   static List<String> chain(JsonObject config, ImageName image) throws IOException {
     var names = new ArrayList<String>();
     for (var layer : unpacked(config, image)) {
@@ -139,7 +139,7 @@ public final class Manifests {
 
   private static Descriptor descriptor(JsonElement element) {
     var json = element.getAsJsonObject();
-    // It becomes part of an address.
+    // The digest becomes part of a URL.
     if (!json.get("digest").getAsString().matches("[a-z0-9:]+")) {
       throw new IllegalStateException("a digest is malformed");
     }

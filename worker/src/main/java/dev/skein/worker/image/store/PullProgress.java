@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 
 /// Tells how far a pull is: `3 of 7 layers, 41 %`. Thread-safe.
 final class PullProgress {
-  /// The managers store every message.
+  /// The time between two messages, each of which the managers store.
   private static final Duration PERIOD = Duration.ofSeconds(2);
 
   private final long[] loaded;

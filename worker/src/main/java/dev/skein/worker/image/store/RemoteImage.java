@@ -24,7 +24,7 @@ public record RemoteImage(ImageName name, ImageSource source) {
     return manifest(name.reference(), name.digest());
   }
 
-  /// The documents from `top` down to the manifest for this machine.
+  /// Returns the documents from `top` down to the manifest for this host.
   public List<Document> path(Document top) throws IOException {
     var read = new HashMap<String, Document>();
     var search =
@@ -61,7 +61,7 @@ public record RemoteImage(ImageName name, ImageSource source) {
         && json.get("mediaType") instanceof JsonPrimitive own) {
       descriptor.setMediaType(own.getAsString());
     } else if (type.isEmpty()) {
-      // Only OCI's documents may leave it out.
+      // Only OCI's documents may omit the media type.
       descriptor.setMediaType(Registry.MANIFEST_TYPES.get(Manifests.isIndex(json) ? 0 : 1));
     }
     return new Document(ByteString.copyFrom(bytes), json, descriptor.build());

@@ -69,7 +69,7 @@ final class ContainerdContainers implements AutoCloseable {
   private @Nullable Containerd containerd;
   private volatile @Nullable String lastMissing;
 
-  /// Saves what must outlive a container's files.
+  /// Saves the data that must outlive a container's files.
   interface BeforeRemoval {
     void take(String id) throws IOException;
   }
@@ -80,7 +80,7 @@ final class ContainerdContainers implements AutoCloseable {
     this.namespace = namespace;
   }
 
-  /// The connection. Throws [IOException] with what to install when there is no containerd.
+  /// Returns the connection. Throws [IOException] with advice if containerd is missing.
   synchronized Containerd containerd() throws IOException {
     if (containerd == null) {
       containerd = Containerd.at(socket(), namespace);
@@ -88,7 +88,7 @@ final class ContainerdContainers implements AutoCloseable {
     return containerd;
   }
 
-  /// Where it listens.
+  /// Returns containerd's socket.
   Path socket() throws IOException {
     var socket = sockets.stream().filter(Files::exists).findFirst();
     if (socket.isEmpty()) {
@@ -99,7 +99,7 @@ final class ContainerdContainers implements AutoCloseable {
     return socket.get();
   }
 
-  /// Why no container can be run now, or "".
+  /// Returns the reason why no container can run now, or "".
   String missing() {
     var now = ask();
     lastMissing = now;
@@ -261,7 +261,7 @@ final class ContainerdContainers implements AutoCloseable {
             .build());
   }
 
-  /// What the container was made of.
+  /// Returns the OCI specification of a container.
   JsonObject spec(String id) throws IOException {
     var request = IdRequest.newBuilder().setId(id).build();
     var answer =
@@ -280,8 +280,8 @@ final class ContainerdContainers implements AutoCloseable {
     containerd().run("tasks.v1.Tasks/Exec", streams.setSpec(any("Process", spec)).build());
   }
 
-  /// Removes the ended process of a [#join]. containerd tells its end some moments before it lets
-  /// go of it.
+  /// Removes the ended process of a [#join]. containerd reports the end of the process some moments
+  /// before it releases the process.
   void leave(ProcessRequest process) throws IOException {
     for (var left = LEAVE_ATTEMPTS; ; left--) {
       try {
@@ -302,13 +302,13 @@ final class ContainerdContainers implements AutoCloseable {
     forget(id);
   }
 
-  /// Makes room for a new container on the same files.
+  /// Removes a container but keeps its files, so that a new container can use them.
   void removeButFiles(String id) throws IOException {
     removeProcesses(id);
     unlessGone("containers.v1.Containers/Delete", IdRequest.newBuilder().setId(id).build());
   }
 
-  /// Removes what an ended container needs no more. A one-off container may start again.
+  /// Frees the resources of an ended container. A one-off container may start again.
   void retire(String id) throws IOException {
     if (ContainerAccess.isOneOff(id)) {
       removeProcesses(id);
@@ -391,7 +391,7 @@ final class ContainerdContainers implements AutoCloseable {
       all.delete("images.v1.Images/Delete", image.getName());
     }
     unlessGone("namespaces.v1.Namespaces/Delete", IdRequest.newBuilder().setId(namespace).build());
-    // runc's directory for the namespace's containers, which containerd leaves.
+    // containerd leaves runc's directory for the namespace's containers behind.
     Files.deleteIfExists(Path.of("/run/containerd/runc", namespace));
   }
 

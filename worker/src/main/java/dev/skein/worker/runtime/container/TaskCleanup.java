@@ -84,11 +84,11 @@ final class TaskCleanup {
   }
 
   private boolean isNoTask(String id) {
-    // A directory that can't be read may be there.
+    // A directory that can't be read may still exist.
     return Files.notExists(services.directory(id).path()) && !spared.test(id);
   }
 
-  /// Leaves alone what the tasks of another runtime hold.
+  /// Excludes the tasks of another runtime from the clean-up.
   void spare(Predicate<String> tasks) {
     spared = tasks;
   }
@@ -107,7 +107,7 @@ final class TaskCleanup {
       entries.forEach(entry -> ids.add(entry.getFileName().toString()));
     }
     for (var id : ids) {
-      // Needs no containerd, which may be gone.
+      // This step needs no containerd, which may be gone.
       services.containment().killAll(id, null, TaskRuntime.KILL_TIMEOUT);
     }
     volumes.release(_ -> true);

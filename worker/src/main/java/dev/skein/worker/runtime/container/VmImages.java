@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
-/// Lends the node's images to virtual machines. containerd knows a machine as a container that is
+/// Lends the node's images to virtual machines. containerd knows a VM as a container that is
 /// never started, so its image counts as used and its files are not collected. Thread-safe; calls
 /// block.
 public final class VmImages {
@@ -57,7 +57,7 @@ public final class VmImages {
     return ContainerUser.layers(files);
   }
 
-  /// The image that a machine holds.
+  /// The image that a VM holds.
   public DiskBase base(String taskId, String named) throws IOException {
     return runtime.engine().base(taskId, named);
   }

@@ -34,17 +34,17 @@ public final class LogRotator implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(LogRotator.class);
 
-  /// Notifications in one period from which on polling is cheaper.
+  /// From this number of notifications in one period on, polling is cheaper.
   private static final int BUSY_NOTICES = 16;
 
-  /// Periods without growth after which a busy log counts as quiet.
+  /// A busy log counts as quiet after this number of periods without growth.
   private static final int QUIET_PERIODS = 50;
 
   private final LogPolicy policy;
   private final InstantSource clock;
   private final WatchService watches;
   private final Set<TaskLog> running = ConcurrentHashMap.newKeySet();
-  /// Also guards `keys` and changes of `running`.
+  /// This map's lock also guards `keys` and changes of `running`.
   private final Map<WatchKey, TaskLog> watched = new HashMap<>();
 
   private final Map<TaskLog, WatchKey> keys = new HashMap<>();
@@ -56,7 +56,7 @@ public final class LogRotator implements AutoCloseable {
   private final CountDownLatch closing = new CountDownLatch(1);
   private final Thread thread;
 
-  /// Starts the keeper's thread.
+  /// Starts the rotator's thread.
   public LogRotator(LogPolicy policy, InstantSource clock) throws IOException {
     this.policy = policy;
     this.clock = clock;
@@ -64,7 +64,7 @@ public final class LogRotator implements AutoCloseable {
     thread = Thread.ofPlatform().daemon().name("task-logs").start(this::run);
   }
 
-  /// Opens the log of a task that is about to start, or that has run without a keeper.
+  /// Opens the log of a task that is about to start, or that has run without a rotator.
   ///
   /// @param directory where the task writes `stdout` and `stderr`
   /// @param indexDirectory where the keeper records times; a different directory
@@ -134,7 +134,7 @@ public final class LogRotator implements AutoCloseable {
       keys.put(log, key);
       polled.remove(log);
     } catch (ClosedWatchServiceException e) {
-      // Closing.
+      // The rotator is closing.
     } catch (IOException e) {
       // The system's limit of watches is reached.
       LOG.debug("{}: looking at it instead of watching it", log.directory(), e);
@@ -158,7 +158,7 @@ public final class LogRotator implements AutoCloseable {
         }
       }
     } catch (ClosedWatchServiceException | InterruptedException e) {
-      // Closed.
+      // The rotator was closed.
     }
   }
 

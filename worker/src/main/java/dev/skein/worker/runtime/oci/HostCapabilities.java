@@ -11,13 +11,13 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/// What this machine can give to a container.
+/// The capabilities, limits and programs that this host can give to a container.
 final class HostCapabilities {
 
   /// The daemon's bounding set.
   static final List<String> CAPABILITIES = capabilities();
 
-  /// They tell a container about the load that others cause (GHSA-6fw5-f8r9-fgfm).
+  /// These files tell a container about the load that others cause (GHSA-6fw5-f8r9-fgfm).
   static final List<String> THERMAL_COUNTERS = thermalCounters(Path.of("/sys/devices/system/cpu"));
 
   private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");

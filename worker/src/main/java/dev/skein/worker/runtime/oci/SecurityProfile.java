@@ -18,10 +18,10 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 
-/// What a container may do: capabilities, system calls, AppArmor, ulimits and devices.
+/// Sets a container's capabilities, system calls, AppArmor profile, ulimits and devices.
 public final class SecurityProfile {
 
-  /// Docker's.
+  /// Docker's default capabilities.
   private static final List<String> CAPABILITIES =
       List.of(
           "CAP_AUDIT_WRITE",
@@ -76,7 +76,7 @@ public final class SecurityProfile {
     if (confined && !privileges.getAppArmor().getMode().equals("disabled") && AppArmor.IS_LOADED) {
       process.addProperty("apparmorProfile", AppArmor.PROFILE);
     }
-    // Also 0, where that is allowed: the container would inherit containerd's protection.
+    // Even 0 is set where allowed, or the container would inherit containerd's protection.
     if (container.getOomScoreAdj() != 0
         || HostCapabilities.CAPABILITIES.contains("CAP_SYS_RESOURCE")) {
       process.addProperty("oomScoreAdj", container.getOomScoreAdj());
@@ -123,7 +123,7 @@ public final class SecurityProfile {
         }
       }
     }
-    // Also those that appear later.
+    // The rule also allows the devices that appear later.
     var rules = linux.getAsJsonObject("resources").getAsJsonArray("devices").asList();
     rules.subList(1, rules.size()).clear();
     rules.getFirst().getAsJsonObject().addProperty("allow", true);
@@ -159,7 +159,7 @@ public final class SecurityProfile {
     return json;
   }
 
-  /// Linux refuses more than that, and "unlimited" too.
+  /// Returns the highest value that Linux grants. Linux refuses "unlimited" too.
   private static BigInteger most(Ulimit limit) {
     return unsigned(
         switch (limit.getName()) {

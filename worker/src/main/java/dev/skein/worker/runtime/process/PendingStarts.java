@@ -14,13 +14,13 @@ import java.util.stream.Collectors;
 /// daemon would take their tasks for never started.
 final class PendingStarts {
 
-  /// A supervisor reports within milliseconds; the limit allows for a machine that swaps.
+  /// A supervisor reports within milliseconds; the limit allows for a host that swaps.
   private static final Duration LIMIT = Duration.ofSeconds(10);
 
   private PendingStarts() {}
 
   /// Waits until no supervisor is about to report in any of the directories, or for [#LIMIT]. Scans
-  /// the machine's processes once.
+  /// the host's processes once.
   static void await(Collection<TaskDirectory> directories) throws IOException {
     var silent =
         directories.stream()

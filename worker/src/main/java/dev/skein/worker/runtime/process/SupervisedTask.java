@@ -30,7 +30,7 @@ final class SupervisedTask extends StartedTask {
   private final boolean mayRun;
   private final @Nullable String damage;
 
-  /// @param started the processes, or null when the machine has restarted since
+  /// @param started the processes, or null when the host has restarted since
   /// @param mayRun whether the task may have processes
   /// @param damage why the task can't go on, or null
   SupervisedTask(

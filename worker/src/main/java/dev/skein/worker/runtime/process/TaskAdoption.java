@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Takes over the tasks that an earlier runtime left in its directory. Scans the machine's
-/// processes once, however many tasks there are.
+/// Takes over the tasks that an earlier runtime left in its directory. Scans the host's processes
+/// once, however many tasks there are.
 ///
 /// If an essential file of a task is damaged, its processes are ended and it is reported as lost,
 /// with the reason. Its files stay until it is removed.

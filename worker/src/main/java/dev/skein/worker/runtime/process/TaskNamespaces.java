@@ -36,7 +36,7 @@ final class TaskNamespaces {
     Files.writeString(directory.path().resolve(NAMESPACE), network.namespace().toString());
   }
 
-  /// The words before a command that runs in the task's network; none on the node's.
+  /// Returns the prefix that runs a command in the task's network; empty on the node's network.
   static List<String> enter(TaskDirectory directory, Path shell) throws IOException {
     var noted = directory.path().resolve(NAMESPACE);
     if (!Files.exists(noted)) {

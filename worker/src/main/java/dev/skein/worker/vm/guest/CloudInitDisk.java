@@ -47,7 +47,7 @@ public record CloudInitDisk(
 
   /// The disk's content. The same input gives the same bytes.
   ///
-  /// @param adopted the task whose disk the machine has adopted, or ""
+  /// @param adopted the task whose disk the VM has adopted, or ""
   public byte[] image(String adopted) throws IOException, RuntimeRejection {
     var content = new TreeMap<String, byte[]>();
     var targets = new StringBuilder();

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 
-/// A user's connection to a console. It ends with the code 0 when the user or the machine leaves.
+/// A user's connection to a console. It ends with the code 0 when the user or the VM leaves.
 final class ConsoleSession implements UserCommand {
   private final Output output;
   private final SocketChannel input;

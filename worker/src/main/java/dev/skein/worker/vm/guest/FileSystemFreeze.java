@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Has a guest write its caches to its disks and hold its writes back while its machine is frozen.
+/// Has a guest write its caches to its disks and hold its writes back while its VM is frozen.
 /// Every request to freeze is followed by a thaw, even one without an answer. Thread-safe.
 public final class FileSystemFreeze {
   private static final Logger LOG = LoggerFactory.getLogger(FileSystemFreeze.class);
@@ -21,7 +21,7 @@ public final class FileSystemFreeze {
   private static final Duration LIMIT = Duration.ofSeconds(5);
   private static final Duration RETRY = Duration.ofMillis(500);
 
-  /// A call to the machine.
+  /// A call to the VM.
   public interface Call<T> {
     T get() throws IOException;
   }
@@ -31,7 +31,7 @@ public final class FileSystemFreeze {
   private final Call<GuestAccess> guest;
   private final BooleanSupplier runs;
 
-  /// Taken from a request to freeze until the agent has answered the thaw.
+  /// This permit is held from a request to freeze until the agent has answered the thaw.
   private final Semaphore thawed = new Semaphore(1);
 
   private volatile Object latest = new Object();
@@ -46,13 +46,13 @@ public final class FileSystemFreeze {
     this.runs = runs;
   }
 
-  /// Freezes the file systems if that is possible, then the machine, and thaws them after it.
-  public Freezer.Freeze around(Call<Freezer.Freeze> machine) throws IOException {
+  /// Freezes the file systems if that is possible, then the VM, and thaws them after it.
+  public Freezer.Freeze around(Call<Freezer.Freeze> vm) throws IOException {
     latest = new Object();
     var guard = begin();
     Freezer.Freeze freeze = null;
     try {
-      freeze = machine.get();
+      freeze = vm.get();
       return freeze;
     } finally {
       if (guard != null) {
@@ -133,7 +133,7 @@ public final class FileSystemFreeze {
     }
   }
 
-  /// Waits a while for the thaw, and returns what differs after each freeze.
+  /// Waits a while for the thaw. The result changes after each freeze.
   public Object awaitThaw() throws InterruptedException {
     if (thawed.tryAcquire(LIMIT.multipliedBy(2).toMillis(), TimeUnit.MILLISECONDS)) {
       thawed.release();
@@ -141,7 +141,7 @@ public final class FileSystemFreeze {
     return latest;
   }
 
-  /// Why the last freeze has left the guest's caches unwritten, or "".
+  /// Returns why the last freeze has left the guest's caches unwritten, or "".
   public String problem() {
     return problem;
   }

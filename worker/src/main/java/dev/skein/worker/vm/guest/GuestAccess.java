@@ -14,7 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/// Commands and consoles of one running machine. It connects to nothing until it is used.
+/// Commands and consoles of one running VM. It connects to nothing until it is used.
 /// Thread-safe.
 public final class GuestAccess implements AutoCloseable {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
@@ -88,7 +88,7 @@ public final class GuestAccess implements AutoCloseable {
     var all = new LinkedHashMap<>(env);
     all.putAll(UserCommand.environment(false, assignments));
     if (!all.isEmpty()) {
-      // They replace the agent's own.
+      // These variables replace the agent's own.
       all.putIfAbsent("PATH", PATH);
     }
     return new GuestCommand(
@@ -118,7 +118,7 @@ public final class GuestAccess implements AutoCloseable {
     }
   }
 
-  /// Viewers end with QEMU.
+  /// Closes the connections. Console sessions end with QEMU.
   @Override
   public void close() {
     agent.close();

@@ -24,10 +24,10 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Calls the QEMU guest agent of one machine, one call at a time. The guest may answer anything, or
+/// Calls the QEMU guest agent of one VM, one call at a time. The guest may answer anything, or
 /// nothing. Thread-safe.
 final class GuestAgent implements AutoCloseable {
-  /// Room for 4 MiB of output in base64.
+  /// The limit has room for 4 MiB of output in base64.
   static final int ANSWER_BYTES_MAX = (4 << 20) / 3 * 4 + 1024;
 
   /// No JSON has this byte. It resets the agent's parser, and marks the answer to a sync.
@@ -53,7 +53,7 @@ final class GuestAgent implements AutoCloseable {
   private final Duration patience;
   private final ReentrantLock turn = new ReentrantLock(true);
 
-  /// Stays open, since the agent looks for a new connection only ten times a second.
+  /// The connection stays open, because the agent looks for a new one only ten times a second.
   private volatile @Nullable SocketChannel connection;
 
   private long syncs;
@@ -158,7 +158,7 @@ final class GuestAgent implements AutoCloseable {
                 + UserText.oneLine(text.substring(0, Math.min(text.length(), 500))));
       }
     } catch (JsonParseException e) {
-      // Its message could quote the guest at any length.
+      // The exception's message could quote the guest at any length.
     }
     throw new IOException("the guest agent's answer is invalid");
   }
@@ -167,7 +167,7 @@ final class GuestAgent implements AutoCloseable {
     try (var _ = well ? null : channel) {
       // Ends a call that waits.
     } catch (IOException e) {
-      // It is closed all the same.
+      // The channel is closed despite the failure.
     }
   }
 

@@ -117,7 +117,7 @@ final class GuestCommand implements UserCommand {
     }
   }
 
-  /// Null if the command has not ended in time.
+  /// Returns the command's outcome, or null if the command has not ended in time.
   @Nullable Outcome outcome(Duration timeout) throws IOException, InterruptedException {
     try {
       return outcome.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
@@ -141,7 +141,7 @@ final class GuestCommand implements UserCommand {
     return List.of(output(Outcome::out), output(Outcome::err));
   }
 
-  /// In pieces that fit a message.
+  /// Returns the output in pieces that each fit into a message.
   private Output output(Function<Outcome, ByteString> stream) {
     var sent = new AtomicInteger();
     return () -> {

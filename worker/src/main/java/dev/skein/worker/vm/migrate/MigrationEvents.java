@@ -10,8 +10,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// What has happened in one migration: QEMU's events, such as `MIGRATION completed` and
-/// `BLOCK_JOB_READY mirror-0`, the node's own, and the first failure. Thread-safe.
+/// Records the events of one migration: QEMU's, such as `MIGRATION completed` and `BLOCK_JOB_READY
+/// mirror-0`, the node's own, and the first failure. Thread-safe.
 final class MigrationEvents implements Consumer<JsonObject> {
   private final Set<String> seen = new HashSet<>();
   private @Nullable String failure;
@@ -57,8 +57,8 @@ final class MigrationEvents implements Consumer<JsonObject> {
     return seen.contains(event);
   }
 
-  /// Returns whether it has happened, after waiting at most until the next event. Throws after a
-  /// failure.
+  /// Returns whether the event has happened, after waiting at most until the next event. Throws
+  /// after a failure.
   synchronized boolean await(String event, Duration limit)
       throws IOException, InterruptedException {
     if (failure == null && !has(event)) {
@@ -74,7 +74,7 @@ final class MigrationEvents implements Consumer<JsonObject> {
     return stoppedAt;
   }
 
-  /// How often QEMU has begun to send the memory's changed pages.
+  /// Returns how often QEMU has begun to send the memory's changed pages.
   synchronized int passes() {
     return passes;
   }

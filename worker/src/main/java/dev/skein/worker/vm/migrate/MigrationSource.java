@@ -37,18 +37,19 @@ final class MigrationSource implements AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(250);
   private static final String MEMORY = "memory";
 
-  /// QEMU pauses the guest once it can send the rest within a limit, by default 300 ms. Ours begins
-  /// low and grows with each pass, so a quiet guest hardly pauses and a busy one still gets there.
+  /// QEMU pauses the guest once it can send the rest within a limit, by default 300 ms. Our limit
+  /// begins low and grows with each pass, so a quiet guest hardly pauses and a busy guest still
+  /// ends.
   private static final int DOWNTIME_STEP_MS = 10;
 
   private static final int DOWNTIME_MAX_MS = 250;
 
-  /// In place of QEMU's default of 128 MiB in a second.
+  /// This rate replaces QEMU's default of 128 MiB a second.
   private static final long UNLIMITED = 1L << 40;
 
   final VolumeJob job;
   private final QemuMigrator.Parts parts;
-  private final RunningVm machine;
+  private final RunningVm vm;
   private final Path volumes;
   private final List<VmDisk> disks;
   private final MigrationStreams streams = new MigrationStreams();
@@ -58,14 +59,14 @@ final class MigrationSource implements AutoCloseable {
   private volatile boolean finishing;
   private volatile boolean released;
 
-  MigrationSource(QemuMigrator.Parts parts, VolumeJob job, RunningVm machine, Path volumes)
+  MigrationSource(QemuMigrator.Parts parts, VolumeJob job, RunningVm vm, Path volumes)
       throws IOException {
     this.parts = parts;
     this.job = job;
-    this.machine = machine;
+    this.vm = vm;
     this.volumes = volumes;
-    disks = machine.disks().stream().filter(disk -> !disk.readOnly()).toList();
-    streams.add(machine.qmp().listen(events)::run);
+    disks = vm.disks().stream().filter(disk -> !disk.readOnly()).toList();
+    streams.add(vm.qmp().listen(events)::run);
   }
 
   /// Whether the guest may be slowed or paused.
@@ -78,7 +79,7 @@ final class MigrationSource implements AutoCloseable {
     return released;
   }
 
-  /// Returns when the connection is of no more use.
+  /// Serves one connection of the target, and returns when the connection has done its work.
   void serve(VolumeRequest request, TransferStream link) throws IOException {
     var stream = request.getStream();
     var name = stream + " " + request.getVolume() + " " + request.getDisk();
@@ -113,8 +114,8 @@ final class MigrationSource implements AutoCloseable {
 
   private void offer(TransferStream link) throws IOException {
     control = link;
-    var offer = MachineOffer.newBuilder().setSeed(ByteString.copyFrom(machine.seed()));
-    for (var disk : machine.disks()) {
+    var offer = MachineOffer.newBuilder().setSeed(ByteString.copyFrom(vm.seed()));
+    for (var disk : vm.disks()) {
       if (!disk.readOnly()) {
         offer.putDisks(disk.node(), disk.bytes());
       } else if (!disk.volume().isEmpty()) {
@@ -132,26 +133,23 @@ final class MigrationSource implements AutoCloseable {
     }
     var out = link.output(job.getBytesPerSecond());
     var files =
-        machine.disks().stream()
-            .filter(disk -> name.equals(disk.volume()))
-            .map(VmDisk::file)
-            .toList();
+        vm.disks().stream().filter(disk -> name.equals(disk.volume())).map(VmDisk::file).toList();
     if (files.contains(request.getDisk())) {
       StaticFileCopy.sendDisk(volumes.resolve(name), request.getDisk(), out);
     } else {
       StaticFileCopy.pack(volumes.resolve(name), files, out);
     }
     link.end("");
-    // Closing it first might reset the connection before the target has read all.
+    // Closing first might reset the connection before the target has read everything.
     link.receive(OutputStream.nullOutputStream());
   }
 
   private void relay(TransferStream link, String name) throws IOException {
-    var path = machine.exchange().resolve(name);
+    var path = vm.exchange().resolve(name);
     Files.deleteIfExists(path);
     try (var listener = streams.add(ServerSocketChannel.open(StandardProtocolFamily.UNIX))) {
       listener.bind(UnixDomainSocketAddress.of(path));
-      Files.setAttribute(path, "unix:uid", machine.uid(), LinkOption.NOFOLLOW_LINKS);
+      Files.setAttribute(path, "unix:uid", vm.uid(), LinkOption.NOFOLLOW_LINKS);
       events.note(name);
       MigrationStreams.relay(link, streams.add(listener.accept()));
     }
@@ -160,7 +158,7 @@ final class MigrationSource implements AutoCloseable {
   /// Copies one disk after the other, so that each may have the job's whole rate.
   void mirror(Consumer<VolumeProgress> progress) throws IOException, InterruptedException {
     // Loads the classes, so that the call in the pause is quick.
-    var _ = parts.network().exportFlows(machine.id());
+    var _ = parts.network().exportFlows(vm.id());
     do {
       // The target has no port without a report. The leader limits this wait.
       progress.accept(VolumeProgress.newBuilder().setActivity("waiting for the target").build());
@@ -168,11 +166,11 @@ final class MigrationSource implements AutoCloseable {
     for (var i = 0; i < disks.size(); i++) {
       var name = MirrorCommands.name(i);
       await(name, () -> 0);
-      MirrorCommands.start(machine, disks.get(i), name, job.getBytesPerSecond());
+      MirrorCommands.start(vm, disks.get(i), name, job.getBytesPerSecond());
       await(
           "BLOCK_JOB_READY " + name,
           () -> {
-            var now = MirrorCommands.progress(machine);
+            var now = MirrorCommands.progress(vm);
             progress.accept(now);
             return now.getBytesDone();
           });
@@ -180,11 +178,11 @@ final class MigrationSource implements AutoCloseable {
   }
 
   void handOver(Consumer<VolumeProgress> progress) throws IOException, InterruptedException {
-    // Before the pause, because a busy file system takes seconds for it.
-    machine.hold();
+    // The hold is written before the pause, because a busy file system takes seconds for it.
+    vm.hold();
     finishing = true;
-    var qmp = machine.qmp();
-    MirrorCommands.enable(machine, "events", "auto-converge", "pause-before-switchover");
+    var qmp = vm.qmp();
+    MirrorCommands.enable(vm, "events", "auto-converge", "pause-before-switchover");
     var rate = job.getBytesPerSecond() == 0 ? UNLIMITED : job.getBytesPerSecond();
     qmp.execute(
         "migrate-set-parameters",
@@ -192,7 +190,7 @@ final class MigrationSource implements AutoCloseable {
     qmp.execute("migrate", Map.of("uri", "unix:" + RunningVm.EXCHANGE + "/" + MEMORY));
     await("MIGRATION pre-switchover", () -> copyMemory(progress));
 
-    var flows = new FutureTask<>(() -> parts.network().exportFlows(machine.id()));
+    var flows = new FutureTask<>(() -> parts.network().exportFlows(vm.id()));
     MigrationStreams.start(flows);
     for (var i = 0; i < disks.size(); i++) {
       // A mirror that is ready flushes its target and completes.
@@ -203,7 +201,7 @@ final class MigrationSource implements AutoCloseable {
     }
     released = true;
     qmp.execute("migrate-continue", Map.of("state", "pre-switchover"));
-    // Until then QEMU continues the guest by itself after an error, even if the target has got all.
+    // Until this event, an error makes QEMU continue the guest, even if the target has it all.
     await("MIGRATION completed", () -> 0);
     try {
       var sent = MachineSent.newBuilder().setFlows(ByteString.copyFrom(flows.get()));
@@ -218,7 +216,7 @@ final class MigrationSource implements AutoCloseable {
   private long copyMemory(Consumer<VolumeProgress> progress) throws IOException {
     var limit =
         Math.clamp((long) DOWNTIME_STEP_MS * events.passes(), DOWNTIME_STEP_MS, DOWNTIME_MAX_MS);
-    machine.qmp().execute("migrate-set-parameters", Map.of("downtime-limit", limit));
+    vm.qmp().execute("migrate-set-parameters", Map.of("downtime-limit", limit));
     var ram = status().getAsJsonObject("ram");
     if (ram == null || ram.get("dirty-sync-count").getAsLong() == 0) {
       return Long.MIN_VALUE;
@@ -235,7 +233,7 @@ final class MigrationSource implements AutoCloseable {
   }
 
   private JsonObject status() throws IOException {
-    return machine.qmp().execute("query-migrate").getAsJsonObject();
+    return vm.qmp().execute("query-migrate").getAsJsonObject();
   }
 
   private interface Gauge {
@@ -261,7 +259,7 @@ final class MigrationSource implements AutoCloseable {
 
   private boolean has(String event) throws IOException, InterruptedException {
     var has = events.await(event, POLL);
-    if (!machine.runs()) {
+    if (!vm.runs()) {
       throw new IOException("the machine has stopped");
     } else if (events.has("MIGRATION failed")) {
       var why = status().get("error-desc");
@@ -271,12 +269,12 @@ final class MigrationSource implements AutoCloseable {
     return has;
   }
 
-  /// Tells the target why, because its report may reach the leader first.
+  /// Sends the target the reason, because the target's report may reach the leader first.
   void giveUp(String reason) {
     try {
       Objects.requireNonNull(control).end(reason);
     } catch (IOException e) {
-      // It has heard of the end already.
+      // The target has heard of the end already.
     }
     close();
   }

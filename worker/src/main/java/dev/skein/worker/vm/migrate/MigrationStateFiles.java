@@ -14,12 +14,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A file for each migrating machine. Like QEMU, it outlives the daemon and need not outlive the
-/// node. Thread-safe.
+/// Keeps a state file for each migrating VM. Like QEMU, the file outlives the daemon and need not
+/// outlive the node. Thread-safe.
 final class MigrationStateFiles {
   private static final Logger LOG = LoggerFactory.getLogger(MigrationStateFiles.class);
 
-  /// @param stage never RELEASED: that is SENDING with the machine's hold, which is durable
+  /// @param stage never RELEASED: that is SENDING with the VM's hold, which is durable
   /// @param peer the other node's data path address
   record StateFile(MigrationState.Stage stage, String jobId, String peer) {
     MigrationState custody() {
@@ -66,7 +66,7 @@ final class MigrationStateFiles {
     byTask.put(taskId, note);
   }
 
-  /// Leaves the note of another job.
+  /// Removes a VM's state file, unless the file belongs to another job.
   synchronized void remove(String taskId, String jobId) throws IOException {
     var note = of(taskId);
     if (note != null && note.jobId.equals(jobId)) {

@@ -24,7 +24,7 @@ final class MigrationStreams implements AutoCloseable {
   private final List<Closeable> open = new ArrayList<>();
   private boolean closed;
 
-  /// Closes it with the others, or at once if they are closed.
+  /// Adds a stream that closes with the others, or at once if they are closed.
   synchronized <T extends Closeable> T add(T stream) throws IOException {
     if (closed) {
       stream.close();

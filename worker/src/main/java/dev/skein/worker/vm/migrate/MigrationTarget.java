@@ -30,7 +30,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 
-/// The target's end of one migration, until the switch. The machine follows the leader's order; the
+/// The target's end of one migration, until the switch. The VM follows the leader's order; the
 /// source gives only data and the sizes of the disks. The job's thread calls it.
 final class MigrationTarget implements AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(250);
@@ -45,7 +45,7 @@ final class MigrationTarget implements AutoCloseable {
   private List<PortConfig> ports = List.of();
   private long received;
 
-  /// When the guest was paused, by this node's monotonic clock.
+  /// The time at which the guest was paused, by this node's monotonic clock.
   private volatile long pausedAt;
 
   MigrationTarget(QemuMigrator.Parts parts, VolumeOrder order) {
@@ -59,12 +59,12 @@ final class MigrationTarget implements AutoCloseable {
     var task = IncomingTask.of(order, parts.hostname());
     var fetched =
         parts
-            .machines()
+            .vms()
             .fetch(
                 id,
                 TaskImages.of(order.getTaskSpec()),
                 text -> progress.accept(VolumeProgress.newBuilder().setActivity(text).build()));
-    // On a thread of its own, because an interrupt does not end the wait for a socket.
+    // The download has its own thread, because an interrupt does not end the wait for a socket.
     var offered = new FutureTask<>(() -> download(staging, progress));
     var downloader = MigrationStreams.start(offered);
     MachineOffer offer;
@@ -81,20 +81,19 @@ final class MigrationTarget implements AutoCloseable {
     ports = attached.ports();
     var arrival =
         new VmRuntime.IncomingVm(staging, offer.getDisksMap(), offer.getSeed().toByteArray());
-    var machine = fetched.receive(task.spec(), task.provisions(attached), arrival);
-    var qmp = machine.qmp();
+    var vm = fetched.receive(task.spec(), task.provisions(attached), arrival);
+    var qmp = vm.qmp();
     streams.add(qmp.listen(events)::run);
     qmp.execute(
         "nbd-server-start",
         Map.of(
             "addr",
             Map.of("type", "unix", "data", Map.of("path", RunningVm.EXCHANGE + "/" + NBD))));
-    var volumes = machine.disks().stream().map(VmDisk::volume).filter(name -> !name.isEmpty());
+    var volumes = vm.disks().stream().map(VmDisk::volume).filter(name -> !name.isEmpty());
     if (!volumes.allMatch(order.getJob().getVolumesList()::contains)) {
       throw new IOException("the machine has a volume that the job lacks");
     }
-    var nodes =
-        machine.disks().stream().filter(disk -> !disk.readOnly()).map(VmDisk::node).toList();
+    var nodes = vm.disks().stream().filter(disk -> !disk.readOnly()).map(VmDisk::node).toList();
     if (!offer.getDisksMap().keySet().equals(Set.copyOf(nodes))) {
       throw new IOException("the machine has other disks on node " + order.getSourceName());
     }
@@ -102,11 +101,11 @@ final class MigrationTarget implements AutoCloseable {
       qmp.execute(
           "block-export-add",
           Map.of("type", "nbd", "id", "export-" + node, "node-name", node, "writable", true));
-      relay(request(MachineStream.MACHINE_STREAM_DISK).setDisk(node), machine, NBD);
+      relay(request(MachineStream.MACHINE_STREAM_DISK).setDisk(node), vm, NBD);
     }
-    MirrorCommands.enable(machine, "events");
+    MirrorCommands.enable(vm, "events");
     qmp.execute("migrate-incoming", Map.of("uri", "unix:" + RunningVm.EXCHANGE + "/" + MEMORY));
-    relay(request(MachineStream.MACHINE_STREAM_MEMORY), machine, MEMORY);
+    relay(request(MachineStream.MACHINE_STREAM_MEMORY), vm, MEMORY);
   }
 
   private MachineOffer download(Path staging, Consumer<VolumeProgress> progress)
@@ -179,27 +178,26 @@ final class MigrationTarget implements AutoCloseable {
     return streams.add(parts.transfers().link(source.build(), request.build()));
   }
 
-  private void relay(VolumeRequest.Builder request, RunningVm machine, String socket)
+  private void relay(VolumeRequest.Builder request, RunningVm vm, String socket)
       throws IOException {
     var qemu =
-        streams.add(
-            SocketChannel.open(UnixDomainSocketAddress.of(machine.exchange().resolve(socket))));
+        streams.add(SocketChannel.open(UnixDomainSocketAddress.of(vm.exchange().resolve(socket))));
     var link = link(request);
     MigrationStreams.start(() -> MigrationStreams.relay(link, qemu));
   }
 
   /// QEMU's own completion is not enough: the source's may have failed, and continued the guest.
-  List<PortConfig> awaitGuest(RunningVm machine) throws IOException, InterruptedException {
+  List<PortConfig> awaitGuest(RunningVm vm) throws IOException, InterruptedException {
     for (var event : List.of("MIGRATION completed", SENT)) {
       while (!events.await(event, POLL)) {
-        if (!machine.runs()) {
+        if (!vm.runs()) {
           throw new IOException(
               "QEMU has ended on node %s: %s"
-                  .formatted(order.getTargetName(), machine.view().exit().join().message()));
+                  .formatted(order.getTargetName(), vm.view().exit().join().message()));
         }
       }
     }
-    machine.qmp().execute("nbd-server-stop");
+    vm.qmp().execute("nbd-server-stop");
     return ports;
   }
 

@@ -14,7 +14,7 @@ import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/// QEMU's commands that begin and undo the copying of a machine.
+/// QEMU's commands that begin and undo the copying of a VM.
 final class MirrorCommands {
   private static final String PREFIX = "mirror-";
   private static final Duration POLL = Duration.ofMillis(5);
@@ -23,23 +23,22 @@ final class MirrorCommands {
 
   private MirrorCommands() {}
 
-  /// That of a mirror's job, its node and its socket.
+  /// Returns the name of a mirror's job, node and socket.
   static String name(int index) {
     return PREFIX + index;
   }
 
-  static void enable(RunningVm machine, String... capabilities) throws IOException {
+  static void enable(RunningVm vm, String... capabilities) throws IOException {
     var all = Stream.of(capabilities).map(name -> Map.of("capability", name, "state", true));
-    machine.qmp().execute("migrate-set-capabilities", Map.of("capabilities", all.toList()));
+    vm.qmp().execute("migrate-set-capabilities", Map.of("capabilities", all.toList()));
   }
 
-  /// An error of the target ends the mirror, and the guest's write succeeds all the same.
+  /// Starts a mirror. An error of the target ends the mirror, but the guest's write succeeds.
   ///
   /// @param rate limits the copy of the old data, but not the guest's writes; 0 for no limit
-  static void start(RunningVm machine, VmDisk disk, String name, long rate) throws IOException {
+  static void start(RunningVm vm, VmDisk disk, String name, long rate) throws IOException {
     var server = Map.of("type", "unix", "path", RunningVm.EXCHANGE + "/" + name);
-    machine
-        .qmp()
+    vm.qmp()
         .execute(
             "blockdev-add",
             Map.of(
@@ -53,8 +52,7 @@ final class MirrorCommands {
                 disk.node(),
                 "discard",
                 "unmap"));
-    machine
-        .qmp()
+    vm.qmp()
         .execute(
             "blockdev-mirror",
             Map.of(
@@ -70,13 +68,13 @@ final class MirrorCommands {
                 "write-blocking",
                 "speed",
                 rate,
-                // The guest's writes queue behind that much.
+                // The guest's writes queue behind this many bytes.
                 "buf-size",
                 rate == 0 ? 4 << 20 : Math.clamp(rate / 16, 64 << 10, 4 << 20)));
   }
 
-  static VolumeProgress progress(RunningVm machine) throws IOException {
-    var jobs = own(machine, "query-block-jobs", "device");
+  static VolumeProgress progress(RunningVm vm) throws IOException {
+    var jobs = own(vm, "query-block-jobs", "device");
     return VolumeProgress.newBuilder()
         .setActivity("copying disks")
         .setBytesDone(jobs.stream().mapToLong(job -> job.get("offset").getAsLong()).sum())
@@ -84,9 +82,8 @@ final class MirrorCommands {
         .build();
   }
 
-  private static List<JsonObject> own(RunningVm machine, String query, String key)
-      throws IOException {
-    return machine.qmp().execute(query).getAsJsonArray().asList().stream()
+  private static List<JsonObject> own(RunningVm vm, String query, String key) throws IOException {
+    return vm.qmp().execute(query).getAsJsonArray().asList().stream()
         .map(JsonElement::getAsJsonObject)
         .filter(each -> each.get(key).getAsString().startsWith(PREFIX))
         .toList();
@@ -94,35 +91,35 @@ final class MirrorCommands {
 
   /// Ends a migration at whatever step it is, continues the guest, and removes the mirrors. Their
   /// streams must be closed.
-  static void undo(RunningVm machine) throws IOException {
-    var qmp = machine.qmp();
+  static void undo(RunningVm vm) throws IOException {
+    var qmp = vm.qmp();
     qmp.execute("migrate_cancel");
-    await(() -> ENDED.contains(status(machine)) && !machine.state().equals("finish-migrate"));
-    machine.release();
-    if (Set.of("paused", "postmigrate").contains(machine.state())) {
-      machine.resume();
+    await(() -> ENDED.contains(status(vm)) && !vm.state().equals("finish-migrate"));
+    vm.release();
+    if (Set.of("paused", "postmigrate").contains(vm.state())) {
+      vm.resume();
     }
     await(
         () -> {
           try {
-            for (var job : own(machine, "query-block-jobs", "device")) {
+            for (var job : own(vm, "query-block-jobs", "device")) {
               qmp.execute(
                   "block-job-cancel",
                   Map.of("device", job.get("device").getAsString(), "force", true));
             }
-            for (var node : own(machine, "query-named-block-nodes", "node-name")) {
+            for (var node : own(vm, "query-named-block-nodes", "node-name")) {
               qmp.execute("blockdev-del", Map.of("node-name", node.get("node-name").getAsString()));
             }
             return true;
           } catch (Qmp.Refusal e) {
-            // A job has ended meanwhile, or has yet to let go of its node.
+            // A job has ended meanwhile, or has not yet released its node.
             return false;
           }
         });
   }
 
-  private static String status(RunningVm machine) throws IOException {
-    var status = machine.qmp().execute("query-migrate").getAsJsonObject().get("status");
+  private static String status(RunningVm vm) throws IOException {
+    var status = vm.qmp().execute("query-migrate").getAsJsonObject().get("status");
     return status == null ? "none" : status.getAsString();
   }
 

@@ -43,23 +43,23 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Carries out a node's part in migrations, and the verdicts of [MigrationState]. Has no thread
+/// Carries out a node's part in migrations, and the actions of [MigrationState]. It has no thread
 /// while nothing migrates. Thread-safe.
 public final class QemuMigrator implements Migrator, MigrationTracker, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(QemuMigrator.class);
   private static final Duration POLL = Duration.ofMillis(10);
 
-  /// For how long a node waits for a message that the leader has sent along with an order.
+  /// A node waits this long for a message that the leader has sent along with an order.
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private static final String RESTARTED = "the daemon has restarted";
 
-  /// What migrations work with.
+  /// The dependencies of a migration.
   ///
   /// @param assigned whether the agent has the task with this id
   /// @param connected whether the node has a session with the leader
   public record Parts(
-      VmRuntime machines,
+      VmRuntime vms,
       TaskNetwork network,
       Transfers transfers,
       String hostname,
@@ -72,9 +72,9 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
   private final KeyedLock busy = new KeyedLock();
   private final AtomicLong handOvers = new AtomicLong();
 
-  // All by the job's id.
-  private final Map<String, MigrationSource> departures = new ConcurrentHashMap<>();
-  private final Map<String, MigrationTarget> landings = new ConcurrentHashMap<>();
+  // The keys of these maps are the jobs' ids.
+  private final Map<String, MigrationSource> sources = new ConcurrentHashMap<>();
+  private final Map<String, MigrationTarget> targets = new ConcurrentHashMap<>();
   private final Map<String, Duration> pauses = new ConcurrentHashMap<>();
   private final Set<String> placed = ConcurrentHashMap.newKeySet();
 
@@ -88,35 +88,35 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
     stateFiles = new MigrationStateFiles(directory);
   }
 
-  /// Deals with what an earlier daemon has left. Call it after the runtime's adoption, and before
-  /// the networks and the agent start.
+  /// Recovers the migrations of an earlier daemon. Call this after the runtime's adoption, and
+  /// before the networks and the agent start.
   public void recover() throws IOException {
     stateFiles.load();
-    for (var machine : parts.machines().arriving()) {
-      if (stateFiles.of(machine.id()) == null) {
-        discard(machine.id());
+    for (var vm : parts.vms().arriving()) {
+      if (stateFiles.of(vm.id()) == null) {
+        discard(vm.id());
       }
     }
     for (var entry : stateFiles.all().entrySet()) {
       var id = entry.getKey();
       recovered.add(entry.getValue().jobId());
-      if (custody(id).isIncoming() && parts.machines().has(id)) {
+      if (custody(id).isIncoming() && parts.vms().has(id)) {
         // The daemon ended just after the agent had got the task.
         stateFiles.remove(id, entry.getValue().jobId());
       }
       learnOrLog(id, Event.INTERRUPTED, entry.getValue().jobId());
-      var machine = machine(id);
-      if (custody(id).isIncoming() && machine != null) {
-        var assigned = AssignedTask.parseFrom(machine.spec().metadata());
+      var vm = vm(id);
+      if (custody(id).isIncoming() && vm != null) {
+        var assigned = AssignedTask.parseFrom(vm.spec().metadata());
         parts.network().adopt(id, assigned.getTask().getStatus().getPortsList());
       }
     }
   }
 
-  private @Nullable RunningVm machine(String taskId) {
+  private @Nullable RunningVm vm(String taskId) {
     try {
-      var machine = parts.machines().machine(taskId);
-      return machine.runs() ? machine : null;
+      var vm = parts.vms().vm(taskId);
+      return vm.runs() ? vm : null;
     } catch (NoSuchFileException e) {
       return null;
     }
@@ -127,10 +127,10 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
     if (note == null) {
       return MigrationState.NONE;
     }
-    var machine = machine(taskId);
-    var departure = departures.get(note.jobId());
-    var held = machine != null && machine.isHeld();
-    return note.custody().given(held, departure != null && !departure.hasReleased());
+    var vm = vm(taskId);
+    var source = sources.get(note.jobId());
+    var held = vm != null && vm.isHeld();
+    return note.custody().given(held, source != null && !source.hasReleased());
   }
 
   private Action learn(String taskId, Event news, String jobId) throws IOException {
@@ -139,26 +139,26 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
         () -> {
           var migrationState = custody(taskId);
           var verdict = migrationState.on(news, jobId);
-          var machine = machine(taskId);
+          var vm = vm(taskId);
           if (verdict == Action.KILL && migrationState.isIncoming()) {
             closeLanding(jobId);
             discard(taskId);
             stateFiles.remove(taskId, jobId);
           } else if (verdict == Action.KILL) {
-            // The agent kills it, and so reports no end. The next phase would interrupt this
+            // The agent kills the VM, and so reports no end. The next phase would interrupt this
             // thread.
             MigrationStreams.start(() -> stopping(taskId));
           } else if (verdict == Action.CONTINUE && !migrationState.isIncoming()) {
-            if (machine != null) {
-              MirrorCommands.undo(machine);
+            if (vm != null) {
+              MirrorCommands.undo(vm);
             }
             stateFiles.remove(taskId, jobId);
-          } else if (verdict == Action.CONTINUE && machine != null && !pauses.containsKey(jobId)) {
+          } else if (verdict == Action.CONTINUE && vm != null && !pauses.containsKey(jobId)) {
             parts.network().activate(taskId);
-            machine.release();
-            machine.resume();
-            var landing = landings.get(jobId);
-            pauses.put(jobId, landing == null ? Duration.ZERO : landing.pause());
+            vm.release();
+            vm.resume();
+            var target = targets.get(jobId);
+            pauses.put(jobId, target == null ? Duration.ZERO : target.pause());
           }
           return verdict;
         });
@@ -173,14 +173,14 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
   }
 
   private void discard(String taskId) throws IOException {
-    parts.machines().remove(taskId);
+    parts.vms().remove(taskId);
     parts.network().detach(taskId);
   }
 
   private void closeLanding(String jobId) {
-    var landing = landings.remove(jobId);
-    if (landing != null) {
-      landing.close();
+    var target = targets.remove(jobId);
+    if (target != null) {
+      target.close();
     }
   }
 
@@ -218,23 +218,23 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
       pause();
     }
     var port = parts.transfers().serveMachines(this::serve);
-    var departure =
+    var source =
         busy.exclusively(
             id,
             () -> {
-              var machine = machine(id);
-              if (machine == null || !parts.machines().has(id)) {
+              var vm = vm(id);
+              if (vm == null || !parts.vms().has(id)) {
                 throw new IOException("the machine does not run");
               } else if (stateFiles.of(id) != null) {
                 throw new IOException(
                     "an earlier migration of the machine has not ended on this node");
               }
-              var made = new MigrationSource(parts, job, machine, volumes);
+              var made = new MigrationSource(parts, job, vm, volumes);
               stateFiles.put(
                   id, new StateFile(Stage.SENDING, job.getId(), order.getTargetDataAddr()));
               return made;
             });
-    departures.put(job.getId(), departure);
+    sources.put(job.getId(), source);
     return new VolumeCopier.Serving() {
       @Override
       public int port() {
@@ -243,38 +243,38 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
 
       @Override
       public void close() {
-        departure.close();
+        source.close();
         learnOrLog(id, Event.INTERRUPTED, job.getId());
-        departures.remove(job.getId());
+        sources.remove(job.getId());
       }
     };
   }
 
   private void serve(String nodeId, VolumeRequest request, TransferStream link) throws IOException {
-    var departure = departures.get(request.getJobId());
-    if (departure == null || !departure.job.getTargetNodeId().equals(nodeId)) {
+    var source = sources.get(request.getJobId());
+    if (source == null || !source.job.getTargetNodeId().equals(nodeId)) {
       link.end("it has no order to send this machine to this node");
     } else {
-      departure.serve(request, link);
+      source.serve(request, link);
     }
   }
 
   @Override
   public void mirror(VolumeJob job, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
-    Objects.requireNonNull(departures.get(job.getId())).mirror(progress);
+    Objects.requireNonNull(sources.get(job.getId())).mirror(progress);
   }
 
   @Override
   public void handOver(VolumeJob job, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
-    var departure = Objects.requireNonNull(departures.get(job.getId()));
+    var source = Objects.requireNonNull(sources.get(job.getId()));
     handOvers.incrementAndGet();
     try {
-      departure.handOver(progress);
+      source.handOver(progress);
     } catch (IOException e) {
       // The guest need not wait for the leader, unless it may have left.
-      departure.giveUp(String.valueOf(e.getMessage()));
+      source.giveUp(String.valueOf(e.getMessage()));
       learnOrLog(job.getTaskId(), Event.INTERRUPTED, job.getId());
       throw e;
     }
@@ -282,12 +282,9 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
 
   @Override
   public Object awaitCalm(String taskId) throws InterruptedException {
-    for (StateFile note;
-        (note = stateFiles.of(taskId)) != null && machine(taskId) != null;
-        pause()) {
-      var departure = departures.get(note.jobId());
-      if (custody(taskId).stage() != Stage.RELEASED
-          && (departure == null || !departure.isFinishing())) {
+    for (StateFile note; (note = stateFiles.of(taskId)) != null && vm(taskId) != null; pause()) {
+      var source = sources.get(note.jobId());
+      if (custody(taskId).stage() != Stage.RELEASED && (source == null || !source.isFinishing())) {
         break;
       }
     }
@@ -332,14 +329,14 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
           VolumeProgress.newBuilder().setActivity("removing the machine's former copy").build());
       pause();
     }
-    var landing = new MigrationTarget(parts, order);
-    landings.put(job.getId(), landing);
+    var target = new MigrationTarget(parts, order);
+    targets.put(job.getId(), target);
     busy.exclusively(
         id,
         () -> {
           stateFiles.put(id, new StateFile(Stage.WAITING, job.getId(), ""));
           try {
-            landing.receive(staging, progress);
+            target.receive(staging, progress);
             return id;
           } catch (RuntimeRejection e) {
             throw new IOException(e.getMessage(), e);
@@ -351,11 +348,11 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
 
   @Override
   public List<PortConfig> awaitGuest(VolumeJob job) throws IOException, InterruptedException {
-    var landing = landings.get(job.getId());
-    if (landing == null) {
+    var target = targets.get(job.getId());
+    if (target == null) {
       throw new IOException(RESTARTED);
     }
-    var ports = landing.awaitGuest(parts.machines().machine(job.getTaskId()));
+    var ports = target.awaitGuest(parts.vms().vm(job.getTaskId()));
     stateFiles.put(job.getTaskId(), new StateFile(Stage.COMPLETE, job.getId(), ""));
     return ports;
   }
@@ -382,7 +379,7 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
               throw new IOException("the node no longer has the task");
             }
             try {
-              var running = parts.machines().admit(id);
+              var running = parts.vms().admit(id);
               stateFiles.remove(id, jobId);
               closeLanding(jobId);
               return running;
@@ -418,15 +415,15 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
     }
   }
 
-  /// Removes the machines that wait here, because the node leaves its cluster or shuts down.
+  /// Removes the VMs that wait here, because the node leaves its cluster or shuts down.
   public void removeIncoming() {
     stateFiles.all().forEach((id, note) -> learnOrLog(id, Event.UNORDERED, note.jobId()));
   }
 
-  /// Ends the streams. The machines stay for the next daemon.
+  /// Ends the streams. The VMs stay for the next daemon.
   @Override
   public void close() {
     closed = true;
-    landings.values().forEach(MigrationTarget::close);
+    targets.values().forEach(MigrationTarget::close);
   }
 }

@@ -19,7 +19,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/// Copies what the guest can't change in a volume, once.
+/// Copies, once, the files of a volume that the guest can't change.
 final class StaticFileCopy {
   private static final int BLOCK_BYTES = 32 << 10;
   private static final long END = -1;

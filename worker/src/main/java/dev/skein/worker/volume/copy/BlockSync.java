@@ -54,7 +54,7 @@ final class BlockSync implements AutoCloseable {
     if (number % PAGES_AT_ONCE == 0) {
       var bytes = buffer.asByteBuffer();
       while (bytes.hasRemaining() && file.read(bytes, number * PAGE_BYTES + bytes.position()) > 0) {
-        // Until the buffer is full, or the file ends.
+        // The loop reads until the buffer is full, or the file ends.
       }
       buffer.asSlice(bytes.position()).fill((byte) 0);
     }
@@ -68,7 +68,7 @@ final class BlockSync implements AutoCloseable {
     }
   }
 
-  /// The target's part. Returns the names of the files that are up to date now.
+  /// Runs on the target, and returns the names of the files that are up to date now.
   ///
   /// @param names of regular files below `copy`, which nothing else changes
   /// @param compared gets the sum of the sizes of those files
@@ -147,7 +147,7 @@ final class BlockSync implements AutoCloseable {
     return updated;
   }
 
-  /// The source's part.
+  /// Runs on the source, and answers the target's [#update].
   ///
   /// @param bytesPerSecond 0 for no limit
   static void serve(Path volume, TransferStream link, long bytesPerSecond) throws IOException {

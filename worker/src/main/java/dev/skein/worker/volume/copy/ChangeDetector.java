@@ -32,7 +32,7 @@ import java.util.regex.Pattern;
 ///
 /// The list is written to this stream.
 class ChangeDetector extends OutputStream {
-  /// For `find`. The indexes follow.
+  /// The output format for `find`. The constants below are the indexes of its fields.
   static final String FORMAT = "%F %C@ %b %s %n %i %p\\0";
 
   private static final int FILE_SYSTEM = 0;
@@ -42,8 +42,8 @@ class ChangeDetector extends OutputStream {
   private static final int LINKS = 4;
   private static final int PATH = 6;
 
-  /// These update the ctime when a program writes to a clean page of a shared mapping, and the
-  /// source cleans all pages before it lists. On others, such as tmpfs, every file may have
+  /// These file systems update the ctime when a program writes to a clean page of a shared mapping,
+  /// and the source cleans all pages before it lists. On others, such as tmpfs, any file may have
   /// changed.
   private static final Set<String> TRUSTED = Set.of("ext2", "ext3", "ext4", "xfs", "btrfs");
 
@@ -56,10 +56,10 @@ class ChangeDetector extends OutputStream {
   /// Rsync is quick enough for smaller files.
   private static final long LARGE_BYTES = 1 << 20;
 
-  /// Each of them is a rule for rsync, which gets the further ones.
+  /// Each large file costs a rule for rsync, so rsync itself copies those beyond this number.
   private static final int LARGE_MAX = 1_000;
 
-  /// Names that are text, and no patterns for rsync.
+  /// Matches the names that are valid text, and that rsync does not take for patterns.
   private static final Pattern PLAIN = Pattern.compile("_data(/[\\w+=@,-][\\w+=@,.-]*)+");
 
   private static final int NAME_BYTES_MAX = 512;
@@ -70,7 +70,7 @@ class ChangeDetector extends OutputStream {
   private final Fingerprints fingerprints;
   private final ByteArrayOutputStream entry = new ByteArrayOutputStream();
 
-  /// Random, so that no file has it.
+  /// This mtime is random, so that no file has it.
   private final FileTime wrongTime = FileTime.fromMillis(new SecureRandom().nextLong(1L << 38));
 
   private String boots = "";
@@ -205,7 +205,7 @@ class ChangeDetector extends OutputStream {
     return Files.isRegularFile(file, NOFOLLOW_LINKS) && file.toRealPath().equals(file);
   }
 
-  /// Makes rsync transfer a file, and returns the length of what it can build on.
+  /// Makes rsync transfer a file, and returns the length of the copy that rsync can reuse.
   private long mark(String name) throws IOException {
     // Only a URI gives Java a name that is no valid text.
     var escaped = HexFormat.of().withPrefix("%").formatHex(name.getBytes(ISO_8859_1));
@@ -216,7 +216,7 @@ class ChangeDetector extends OutputStream {
     return outdate(file);
   }
 
-  /// As [#mark], for a regular file of the copy.
+  /// Works like [#mark], for a regular file of the copy.
   long outdate(Path file) throws IOException {
     // Rsync writes in place, also through a hard link that the source has broken.
     if ((int) Files.getAttribute(file, "unix:nlink") > 1 || !Files.isWritable(file)) {

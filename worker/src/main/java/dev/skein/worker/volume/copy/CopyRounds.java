@@ -33,7 +33,7 @@ final class CopyRounds {
   private static final Logger LOG = LoggerFactory.getLogger(CopyRounds.class);
   private static final int LIVE_PASSES_MAX = 6;
 
-  /// Another pass follows one that took less than this share of the time of the one before.
+  /// Another pass follows if a pass took less than this share of the previous pass's time.
   private static final double SHORTER = 0.8;
 
   private static final Duration SHORT_ENOUGH = Duration.ofSeconds(1);

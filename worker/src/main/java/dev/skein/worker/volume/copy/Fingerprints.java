@@ -41,7 +41,7 @@ final class Fingerprints implements Closeable {
     slots = table.size() / Long.BYTES;
   }
 
-  /// Never 0, which marks a free slot.
+  /// Returns a fingerprint. It is never 0, because 0 marks a free slot.
   long of(String text) {
     return ByteBuffer.wrap(digest.digest(text.getBytes(UTF_8))).getLong() | Long.MIN_VALUE;
   }

@@ -34,7 +34,7 @@ public final class LocalCopy {
     }
   }
 
-  /// Ends a pass by throwing.
+  /// A callback that ends a pass by throwing.
   public interface Watch {
     void tick() throws IOException;
   }
@@ -63,7 +63,7 @@ public final class LocalCopy {
     list(volume, now, () -> {});
   }
 
-  /// Copies what has changed since the previous pass.
+  /// Copies the files that have changed since the previous pass.
   ///
   /// @param isLive whether tasks write to the volume meanwhile
   public void update(Path volume, Instant now, boolean isLive, Watch watch)

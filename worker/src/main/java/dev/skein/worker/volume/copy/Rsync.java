@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/// What the two ends of a copy agree on.
+/// The protocol and the options that both ends of a copy share.
 ///
 /// Each node greets its own rsync in the name of the other, and only then joins it to the
 /// [TransferStream]. So the arguments that an rsync client sends to a daemon never cross the
@@ -67,7 +67,7 @@ final class Rsync {
     return text;
   }
 
-  /// Platform threads, so that encryption and the disk hold up nothing else.
+  /// Returns platform threads, so that encryption and the disk hold up nothing else.
   static ExecutorService threads() {
     return Executors.newThreadPerTaskExecutor(Thread.ofPlatform().daemon().name("copy").factory());
   }

@@ -6,9 +6,9 @@ import java.util.Set;
 import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 
-/// What rsync prints on the target, which includes the source's messages.
+/// Parses rsync's output on the target, which includes the source's messages.
 final class RsyncOutput {
-  /// Makes a dry run name each difference.
+  /// This prefix makes a dry run name each difference.
   static final String DIFFERS = "differs: ";
 
   private static final Pattern PROGRESS = Pattern.compile(" *(\\d{1,18}) +\\d+% .*");
@@ -28,7 +28,7 @@ final class RsyncOutput {
           "95", "the file system of the %s lacks extended attributes, ACLs or links",
           "122", "the disk quota of the %s is used up");
 
-  /// Exit codes: some files were not copied, or vanished.
+  /// These exit codes say that some files were not copied, or vanished.
   private static final Set<Integer> PARTIAL = Set.of(23, 24);
 
   private final LongConsumer copied;
@@ -56,7 +56,7 @@ final class RsyncOutput {
     }
   }
 
-  /// The first one, or "".
+  /// Returns the first difference, or "".
   String difference() {
     return difference;
   }

@@ -37,8 +37,8 @@ final class RsyncReceiver {
   private static final Duration START_LIMIT = Duration.ofSeconds(30);
   private static final Duration POLL = Duration.ofMillis(20);
 
-  /// A page of a database. Rsync keeps a checksum for each block of a file in memory, so larger
-  /// files get larger blocks, up to rsync's limit.
+  /// The smallest block is a database's page. Rsync keeps a checksum for each block of a file in
+  /// memory, so larger files get larger blocks, up to rsync's limit.
   private static final long BLOCK_BYTES_MIN = 8 << 10;
 
   private static final long BLOCK_BYTES_MAX = 128 << 10;
@@ -50,7 +50,7 @@ final class RsyncReceiver {
   private final List<String> skipped;
   private final String login = "skein:" + new BigInteger(128, new SecureRandom());
 
-  /// Set before rsync can notice that the source is gone.
+  /// This flag is set before rsync can notice that the source is gone.
   private volatile boolean lost;
 
   /// @param skipped files that rsync leaves as they are
@@ -61,7 +61,7 @@ final class RsyncReceiver {
     this.files = files;
   }
 
-  /// Kills what still writes to a staging directory, also for an earlier daemon, and waits for it.
+  /// Kills the processes that write to a staging directory, even an earlier daemon's, and waits.
   static void endAll(Path staging) throws IOException {
     for (var found = true; found; LockSupport.parkNanos(found ? POLL.toNanos() : 0)) {
       found = false;
@@ -122,7 +122,7 @@ final class RsyncReceiver {
     var words = new ArrayList<>(RsyncSandbox.prefix());
     words.add(Rsync.program());
     words.addAll(Rsync.options(request));
-    // With `--super` it fails where it can't keep an owner. The window compares nanoseconds.
+    // With `--super`, rsync fails if it can't keep an owner. The window compares nanoseconds.
     words.addAll(List.of("--super", "--modify-window=-1", "--delete", "--no-human-readable"));
     words.addAll(writing());
     if (!skipped.isEmpty()) {

@@ -34,7 +34,7 @@ final class RsyncSandbox {
     return new BigInteger(rights, 16).testBit(CAP_SYS_ADMIN);
   }
 
-  /// What rsync's command begins with.
+  /// Returns the words that precede rsync's command.
   static List<String> prefix() throws IOException {
     return isPossible()
         ? List.of(Programs.require("unshare"), "--mount", "--propagation=slave")
@@ -45,7 +45,7 @@ final class RsyncSandbox {
   static void restrict(Process rsync, Path directory)
       throws ExecutionException, InterruptedException {
     if (isPossible()) {
-      // A thread of its own, because it never returns from the namespace.
+      // The work needs a thread of its own, because the thread never leaves the namespace.
       try (var threads = Rsync.threads()) {
         threads.submit(() -> mount(rsync.pid(), directory)).get();
       }

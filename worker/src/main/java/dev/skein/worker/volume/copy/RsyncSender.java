@@ -40,7 +40,7 @@ final class RsyncSender {
       munge symlinks = no
       """;
 
-  /// What every client since rsync 3.2.4 says that it can do.
+  /// The abilities that every client since rsync 3.2.4 announces.
   private static final String CLIENT_ABILITIES = "-e.iLsfxCIvu";
 
   private final Transfers transfers;

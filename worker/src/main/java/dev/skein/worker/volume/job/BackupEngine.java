@@ -43,6 +43,6 @@ public interface BackupEngine {
   /// Removes a snapshot. The next backup frees its space.
   void forget(ForgetQuestion question) throws IOException, InterruptedException;
 
-  /// The answer's `snapshots` and `restic_id`.
+  /// Lists snapshots, and fills in the answer's `snapshots` and `restic_id`.
   VolumeAnswer snapshots(SnapshotQuestion question) throws IOException, InterruptedException;
 }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Deletes spare copies when their time is over. Has a thread only while one is going to expire.
+/// Deletes inactive copies when they expire. It has a thread only while a copy is going to expire.
 /// Thread-safe.
 public final class ExpiredCopySweeper implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ExpiredCopySweeper.class);

@@ -9,13 +9,13 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 
-/// What a node does for a job. Each step can be repeated, so after a restart the node begins the
-/// steps of the job's phase anew. It reports the phase as done after the last one.
+/// A step that a node takes for a job. Each step can be repeated, so after a restart the node
+/// begins the steps of the job's phase anew. It reports the phase as done after the last step.
 public enum JobStep {
-  /// Fails if a volume can't take part, or another job has sealed it. Only a restore bears a
-  /// missing one.
+  /// Fails if a volume can't take part, or another job has sealed it. Only a restore accepts a
+  /// missing volume.
   CHECK,
-  /// Lets the target read the volumes or the machine, from now until the job switches or fails.
+  /// Lets the target read the volumes or the VM, from now until the job switches or fails.
   SERVE,
   /// Ends [#SERVE]. No phase lists this step.
   STOP_SERVING,
@@ -49,21 +49,21 @@ public enum JobStep {
   MIRROR,
   /// Sends the memory, pauses the guest, ends the mirrors, and lets the last state go.
   HAND_OVER,
-  /// Waits until the agent has removed the machine that has left.
+  /// Waits until the agent has removed the VM that has left.
   LEAVE,
-  /// Gets the image and the volumes' files, and starts a machine that waits for the guest.
+  /// Gets the image and the volumes' files, and starts a VM that waits for the guest.
   RECEIVE,
   /// The first part of [#COMPLETE].
   SYNC,
   /// The rest of [#COMPLETE], which also comes before the pause. The disks lag until the next step.
   MARK,
-  /// Waits until the machine has the guest's last state, and its disks are flushed.
+  /// Waits until the VM has the guest's last state, and its disks are flushed.
   AWAIT_GUEST,
   /// Continues the guest, unless the agent has done so.
   CONTINUE,
   /// Waits until the agent has the task, and gives it the volumes.
   MOVE_IN,
-  /// The source continues the guest, and the target removes its machine.
+  /// The source continues the guest, and the target removes its VM.
   UNDO;
 
   private static final Set<JobStep> ON_SHELF =

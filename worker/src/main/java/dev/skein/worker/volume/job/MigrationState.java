@@ -4,7 +4,7 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import java.util.Set;
 
-/// What a node has noted about a machine that migrates, and what may become of its guest. Pure.
+/// A node's record of a migrating VM, which decides whether the guest may run. Pure.
 ///
 /// The guest never runs twice, because the target continues it only after the switch, the switch
 /// needs a [Stage#COMPLETE] target, and that needs a [Stage#RELEASED] source. Such a source
@@ -14,25 +14,25 @@ public record MigrationState(Stage stage, String jobId) {
 
   public enum Stage {
     OWNED,
-    /// The source copies the machine, and has kept its last state.
+    /// The source copies the VM, and has kept its last state.
     SENDING,
     /// The source may have let the last state go.
     RELEASED,
-    /// The target lacks a part of the machine.
+    /// The target lacks a part of the VM.
     WAITING,
-    /// The target has all of the machine, and its disks are flushed.
+    /// The target has all of the VM, and its disks are flushed.
     COMPLETE
   }
 
-  /// What a node learns about a job.
+  /// An event of a job, as a node learns of it.
   public enum Event {
     /// The streams have ended, or the daemon that had them has.
     INTERRUPTED,
     /// The leader's orders lack the job.
     UNORDERED,
-    /// An order shows that it has failed.
+    /// An order shows that the job has failed.
     FAILED,
-    /// An order or the task's assignment shows that it has switched.
+    /// An order or the task's assignment shows that the job has switched.
     SWITCHED
   }
 
@@ -74,8 +74,8 @@ public record MigrationState(Stage stage, String jobId) {
 
   /// Returns the custody that a note stands for, because no note says [Stage#RELEASED].
   ///
-  /// @param held whether the machine has the hold, which comes a while before the last state goes
-  /// @param kept whether this daemon sends the machine, and has not let the last state go
+  /// @param held whether the VM has the hold, which comes a while before the last state goes
+  /// @param kept whether this daemon sends the VM, and has not let the last state go
   public MigrationState given(boolean held, boolean kept) {
     return stage == Stage.SENDING && held && !kept
         ? new MigrationState(Stage.RELEASED, jobId)
@@ -88,12 +88,12 @@ public record MigrationState(Stage stage, String jobId) {
     return stage != Stage.SENDING && !jobIds.contains(jobId);
   }
 
-  /// Returns whether the job has brought all of the machine, and the agent does not have it yet.
+  /// Returns whether the job has brought all of the VM, and the agent does not have it yet.
   public boolean awaitsAgent(String aboutJobId) {
     return stage == Stage.COMPLETE && jobId.equals(aboutJobId);
   }
 
-  /// Returns whether the machine is no task of this node yet.
+  /// Returns whether the VM is no task of this node yet.
   public boolean isIncoming() {
     return stage == Stage.WAITING || stage == Stage.COMPLETE;
   }

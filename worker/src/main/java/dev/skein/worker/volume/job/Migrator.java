@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/// Takes the [JobStep]s of a migration that concern the machine, and follows [MigrationState].
+/// Takes the [JobStep]s of a migration that concern the VM, and follows [MigrationState].
 /// Thread-safe; calls block. Before the switch, each failure ends the job.
 public interface Migrator {
-  /// See [JobStep#SERVE]. Closing the result is [MigrationState.News#INTERRUPTED].
+  /// See [JobStep#SERVE]. Closing the result is [MigrationState.Event#INTERRUPTED].
   ///
   /// @param volumes the directory that has `NAME/` for each volume
   VolumeCopier.Serving serve(VolumeOrder order, Path volumes)
@@ -50,6 +50,6 @@ public interface Migrator {
   /// See [JobStep#UNDO].
   void undo(VolumeJob job) throws IOException;
 
-  /// All other jobs are [MigrationState.News#UNORDERED]. Does not block.
+  /// Treats all other jobs as [MigrationState.Event#UNORDERED]. Does not block.
   void retain(Set<String> jobIds);
 }

@@ -23,8 +23,8 @@ public interface VolumeCopier {
   }
 
   /// Makes the first passes in the phase COPYING, and the last pass with its verification in
-  /// FINISHING. Goes on from what an earlier call has left. After an interrupt it throws as soon as
-  /// nothing writes to `staging`.
+  /// FINISHING. Resumes after an earlier call. After an interrupt it throws as soon as nothing
+  /// writes to `staging`.
   ///
   /// @param staging has `NAME/` for each volume; the copier's own files there begin with `.copy`
   /// @return the size of the data

@@ -45,6 +45,6 @@ public sealed interface VolumeJobEvent {
   /// One of the job's volumes, as a step has found it.
   ///
   /// @param sealed whether this job has sealed the volume
-  /// @param containers the ids of the containers and machines that run with the volume
+  /// @param containers the ids of the containers and VMs that run with the volume
   record VolumeUse(String name, boolean sealed, List<String> containers) {}
 }

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 /// Each running step has a thread. The orders hold secrets and stay in memory; what a job has
 /// achieved is on the disk. Thread-safe; only [#close] and [#straySeals] block.
 public final class VolumeJobExecutor implements AutoCloseable {
-  /// How long a copy waits for its source in all; a fifth of that while the tasks are stopped.
+  /// A copy waits this long for its source in all, and a fifth of that while tasks are stopped.
   public static final Duration PATIENCE = Duration.ofMinutes(5);
 
   private static final Logger LOG = LoggerFactory.getLogger(VolumeJobExecutor.class);
@@ -35,7 +35,7 @@ public final class VolumeJobExecutor implements AutoCloseable {
   /// @param patience see [#PATIENCE]
   public record Parts(
       String nodeId,
-      VolumeStaging shelf,
+      VolumeStaging staging,
       VolumeCopier copier,
       Migrator migrator,
       BackupEngine backups,
@@ -56,11 +56,11 @@ public final class VolumeJobExecutor implements AutoCloseable {
     this.parts = parts;
     scheduler = new VolumeJobScheduler(parts.nodeId(), parts.patience());
     executor = new VolumeStepExecutor(parts);
-    sweeper = new ExpiredCopySweeper(parts.shelf().spares(), parts.clock(), this::isGone);
-    parts.shelf().store().onSetAside(sweeper::wake);
+    sweeper = new ExpiredCopySweeper(parts.staging().spares(), parts.clock(), this::isGone);
+    parts.staging().store().onSetAside(sweeper::wake);
   }
 
-  /// Deletes what has expired or is empty.
+  /// Deletes the copies that have expired or are empty.
   public void sweep() {
     sweeper.wake();
   }
@@ -93,7 +93,7 @@ public final class VolumeJobExecutor implements AutoCloseable {
         case VolumeJobEffect.LogFailure(var jobId, var cause) ->
             LOG.warn("volume job {}: {}", jobId, cause.toString());
         case VolumeJobEffect.AnnounceJobs(var ids, var undecided) -> {
-          parts.shelf().store().guard().setJobs(undecided);
+          parts.staging().store().guard().setJobs(undecided);
           parts.migrator().retain(ids);
         }
         case VolumeJobEffect.Sweep() -> sweeper.wake();
@@ -128,7 +128,7 @@ public final class VolumeJobExecutor implements AutoCloseable {
 
   /// Returns advice for each volume that is sealed by a job without an order. Blocks.
   public List<String> straySeals() throws IOException {
-    var store = parts.shelf().store();
+    var store = parts.staging().store();
     var texts = new ArrayList<String>();
     for (var name : store.names()) {
       var seal = store.guard().sealOf(name);

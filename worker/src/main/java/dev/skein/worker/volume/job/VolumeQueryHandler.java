@@ -21,13 +21,13 @@ public final class VolumeQueryHandler implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeQueryHandler.class);
 
   private final VolumeJobExecutor site;
-  private final VolumeStaging shelf;
+  private final VolumeStaging staging;
   private final BackupEngine backups;
   private final VolumeSizes sizes;
 
   public VolumeQueryHandler(VolumeJobExecutor site, VolumeJobExecutor.Parts parts) {
     this.site = site;
-    shelf = parts.shelf();
+    staging = parts.staging();
     backups = parts.backups();
     sizes = new VolumeSizes(parts.clock());
   }
@@ -38,17 +38,17 @@ public final class VolumeQueryHandler implements AutoCloseable {
       switch (question.getQuestionCase()) {
         case INVENTORY -> answer.setInventory(inventory(question.getInventory()));
         case SNAPSHOTS -> answer.mergeFrom(backups.snapshots(question.getSnapshots()));
-        case BINDS -> answer.addAllBinds(SeedPreviews.of(shelf.store(), question.getBinds()));
+        case BINDS -> answer.addAllBinds(SeedPreviews.of(staging.store(), question.getBinds()));
         case CHECK -> backups.check(question.getCheck());
         case FORGET -> backups.forget(question.getForget());
         case DISCARD -> {
-          shelf.spares().discard(question.getDiscard(), site::isOrdered);
-          shelf.store().disksChanged();
+          staging.spares().discard(question.getDiscard(), site::isOrdered);
+          staging.store().disksChanged();
           site.sweep();
         }
         case RECOVER -> {
           var asked = question.getRecover();
-          shelf.store().disks().recover(asked.getId(), asked.getName(), site::isOrdered);
+          staging.store().disks().recover(asked.getId(), asked.getName(), site::isOrdered);
         }
         case QUESTION_NOT_SET -> answer.setError("this node is too old for the question");
       }
@@ -60,8 +60,8 @@ public final class VolumeQueryHandler implements AutoCloseable {
 
   private VolumeInventory inventory(InventoryQuestion question)
       throws IOException, InterruptedException {
-    var root = shelf.store().directory();
-    var names = shelf.store().names();
+    var root = staging.store().directory();
+    var names = staging.store().names();
     for (var name : names) {
       if (question.getMeasureList().contains(name)) {
         sizes.measure(data(root, name));
@@ -76,7 +76,7 @@ public final class VolumeQueryHandler implements AutoCloseable {
     var command = List.of("stat", "--file-system", "--format=%a %S %d %c", root.toString());
     var room = Programs.run("stat", command, "").strip().split(" ", -1);
     return inventory
-        .addAllRetired(shelf.spares().list(site::isOrdered))
+        .addAllRetired(staging.spares().list(site::isOrdered))
         .setFreeBytes(Long.parseLong(room[0]) * Long.parseLong(room[1]))
         .setFreeFiles(room[3].equals("0") ? Long.MAX_VALUE : Long.parseLong(room[2]))
         .build();
@@ -89,7 +89,7 @@ public final class VolumeQueryHandler implements AutoCloseable {
   private StoredVolume stored(Path root, String name) throws IOException {
     var stored = StoredVolume.newBuilder().setName(name);
     try {
-      var volume = shelf.store().get(name);
+      var volume = staging.store().get(name);
       stored.setAnonymous(volume.containsLabels(VolumeStore.ANONYMOUS));
       stored.setExternal(volume.getOptionsCount() > 0);
     } catch (IOException e) {
@@ -99,8 +99,8 @@ public final class VolumeQueryHandler implements AutoCloseable {
     return stored
         .setBytes(size.bytes())
         .setFiles(size.files())
-        .setSealedBy(shelf.store().guard().sealOf(name))
-        .addAllContainers(shelf.running(name).stream().filter(ContainerAccess::isOneOff).toList())
+        .setSealedBy(staging.store().guard().sealOf(name))
+        .addAllContainers(staging.running(name).stream().filter(ContainerAccess::isOneOff).toList())
         .build();
   }
 

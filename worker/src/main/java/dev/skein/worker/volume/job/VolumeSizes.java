@@ -47,7 +47,7 @@ final class VolumeSizes implements AutoCloseable {
     return known.getOrDefault(data, Size.UNKNOWN);
   }
 
-  /// Begins to measure those whose size is old, and waits a moment for them. Forgets all others.
+  /// Begins to measure the volumes whose size is old, and waits a moment. Forgets unlisted volumes.
   void refresh(List<Path> all) throws InterruptedException {
     known.keySet().retainAll(all);
     var start = clock.millis();

@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
-/// Performs [JobStep]s on the node's disk, ports and machines, and decides nothing. Thread-safe for
+/// Performs [JobStep]s on the node's disk, ports and VMs, and decides nothing. Thread-safe for
 /// different jobs; calls block.
 final class VolumeStepExecutor {
   private final VolumeJobExecutor.Parts parts;
@@ -28,32 +28,33 @@ final class VolumeStepExecutor {
   VolumeJobEvent.StepEnded run(JobStep step, VolumeOrder order, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
     var job = order.getJob();
-    var shelf = parts.shelf();
+    var staging = parts.staging();
     var migrator = parts.migrator();
     var backups = parts.backups();
     var result = VolumeReport.newBuilder();
     switch (step) {
-      case CHECK -> shelf.check(job);
+      case CHECK -> staging.check(job);
       case SERVE -> result.setPort(serve(order));
       case STOP_SERVING -> Objects.requireNonNull(servings.remove(job.getId())).close();
-      case SEAL -> shelf.seal(job);
+      case SEAL -> staging.seal(job);
       case INSPECT -> {}
-      case BACK_UP -> result.mergeFrom(backups.backUp(order, shelf.store().directory(), progress));
-      case RESERVE -> shelf.reserve(job);
-      case PULL -> result.setBytes(parts.copier().pull(order, shelf.staging(job), progress));
-      case RESTORE -> result.mergeFrom(backups.restore(order, shelf.staging(job), progress));
-      case COMPLETE -> shelf.complete(job);
-      case RETIRE -> shelf.retire(order);
-      case PLACE -> shelf.place(job);
-      case UNSEAL -> shelf.unseal(job);
+      case BACK_UP ->
+          result.mergeFrom(backups.backUp(order, staging.store().directory(), progress));
+      case RESERVE -> staging.reserve(job);
+      case PULL -> result.setBytes(parts.copier().pull(order, staging.staging(job), progress));
+      case RESTORE -> result.mergeFrom(backups.restore(order, staging.staging(job), progress));
+      case COMPLETE -> staging.complete(job);
+      case RETIRE -> staging.retire(order);
+      case PLACE -> staging.place(job);
+      case UNSEAL -> staging.unseal(job);
       case TIDY -> result.mergeFrom(backups.tidy(order, progress));
-      case DISCARD -> shelf.discard(job);
+      case DISCARD -> staging.discard(job);
       case MIRROR -> migrator.mirror(job, progress);
       case HAND_OVER -> migrator.handOver(job, progress);
       case LEAVE -> migrator.leave(job);
-      case RECEIVE -> migrator.receive(order, shelf.staging(job), progress);
-      case SYNC -> shelf.sync(job);
-      case MARK -> shelf.markComplete(job);
+      case RECEIVE -> migrator.receive(order, staging.staging(job), progress);
+      case SYNC -> staging.sync(job);
+      case MARK -> staging.markComplete(job);
       case AWAIT_GUEST -> result.addAllTaskPorts(migrator.awaitGuest(job));
       case CONTINUE -> migrator.continueGuest(job);
       case MOVE_IN -> result.setPause(Times.proto(migrator.moveIn(job)));
@@ -61,13 +62,13 @@ final class VolumeStepExecutor {
     }
     return switch (step) {
       case CHECK, SEAL, INSPECT -> inspect(job);
-      case RESERVE -> new VolumeJobEvent.Reserved(shelf.isComplete(job));
+      case RESERVE -> new VolumeJobEvent.Reserved(staging.isComplete(job));
       default -> new VolumeJobEvent.Succeeded(result.build());
     };
   }
 
   private int serve(VolumeOrder order) throws IOException, InterruptedException {
-    var volumes = parts.shelf().store().directory();
+    var volumes = parts.staging().store().directory();
     var serving =
         JobStep.migrates(order.getJob())
             ? parts.migrator().serve(order, volumes)
@@ -77,11 +78,11 @@ final class VolumeStepExecutor {
   }
 
   private VolumeJobEvent.Inspected inspect(VolumeJob job) throws IOException {
-    var shelf = parts.shelf();
+    var staging = parts.staging();
     var volumes = new ArrayList<VolumeJobEvent.VolumeUse>();
     for (var name : job.getVolumesList()) {
       volumes.add(
-          new VolumeJobEvent.VolumeUse(name, shelf.isSealed(name, job), shelf.running(name)));
+          new VolumeJobEvent.VolumeUse(name, staging.isSealed(name, job), staging.running(name)));
     }
     return new VolumeJobEvent.Inspected(volumes);
   }

@@ -53,7 +53,7 @@ final class BackupPasses {
   /// The snapshot of the placeholders; empty if there is no copy.
   private String placeholders = "";
 
-  /// Why there is no copy, if one was tried.
+  /// The reason why an attempted copy does not exist.
   private String obstacle = "";
 
   private volatile long bytes;

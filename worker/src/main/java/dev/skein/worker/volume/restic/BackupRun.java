@@ -21,10 +21,10 @@ import org.slf4j.LoggerFactory;
 
 /// The steps of one backup job on an open repository.
 record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
-  /// Longer than the 30 minutes after which restic takes a dead node's lock for stale.
+  /// This exceeds the 30 minutes after which restic takes a dead node's lock for stale.
   static final Duration LOCK_PATIENCE = Duration.ofMinutes(35);
 
-  /// For work that the next backup can do as well.
+  /// The patience for work that the next backup can do as well.
   static final Duration SHORT_LOCK_PATIENCE = Duration.ofMinutes(3);
 
   private static final int FREEZES_MAX = 3;
@@ -35,7 +35,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
     var known = list();
     var passes = new ArrayList<BackupPasses>();
     for (var wanted : job.getSnapshotsList()) {
-      // The sweeper deletes what a crash leaves in the staging directory.
+      // [ExpiredCopySweeper] deletes the files that a crash leaves in the staging directory.
       var copy =
           new LocalCopy(
               volumes.resolve(".staging").resolve(job.getId()).resolve(".backup-" + passes.size()));
@@ -191,7 +191,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
     }
   }
 
-  /// Forgets the drafts and what the retention does not keep, and frees their space.
+  /// Forgets the drafts and the snapshots beyond the retention, and frees their space.
   void tidy() throws IOException, InterruptedException {
     restic.say("applying the retention", 0, 0);
     var config = job.getBackup();
@@ -203,7 +203,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
                 "--keep-monthly=" + config.getKeepMonthly())
             .filter(flag -> !flag.endsWith("=0"))
             .toList();
-    // First, so that the retention does not count void snapshots.
+    // This comes first, so that the retention does not count void snapshots.
     var own = list();
     // The mark of another volume's void run may go only together with that run.
     var known =
@@ -222,7 +222,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
               "--group-by=",
               "--tag="
                   + String.join(",", ResticSnapshots.BACKUP, ResticSnapshots.SCHEDULED, series)));
-      // An older one may have a later time, from a clock that was ahead.
+      // An older snapshot may have a later time, from a clock that was ahead.
       own.runOf(job.getSnapshots(0)).ifPresent(run -> policy.add("--keep-tag=" + run));
       change(SHORT_LOCK_PATIENCE, "forget", policy);
     }

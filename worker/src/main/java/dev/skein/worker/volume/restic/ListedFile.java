@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 
 /// A file or directory in the output of `restic ls --json`.
 record ListedFile(String type, String path, long size, String mtime) {
-  /// Leaves out the first line, which describes the snapshot.
+  /// Parses the output, except for its first line, which describes the snapshot.
   static Stream<ListedFile> all(BufferedReader output) {
     var gson = new Gson();
     return output.lines().skip(1).map(line -> gson.fromJson(line, ListedFile.class));

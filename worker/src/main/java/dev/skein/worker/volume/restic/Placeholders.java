@@ -33,7 +33,7 @@ final class Placeholders {
     }
   }
 
-  /// Returns why it has failed, or "".
+  /// Makes the placeholders, and returns the reason of a failure, or "".
   private static String make(BufferedReader output, Path volume, LocalCopy copy) {
 
     try {

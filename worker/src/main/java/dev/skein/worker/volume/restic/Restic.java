@@ -26,10 +26,10 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 
-/// Runs restic on one repository. Nothing of the machine's own settings or keys reaches it, and
-/// the secrets stay in memory.
+/// Runs restic on one repository. None of the host's own settings or keys reach restic, and the
+/// secrets stay in memory.
 final class Restic implements AutoCloseable {
-  /// How long the repository may be silent when it is opened, and later.
+  /// The time for which the repository may be silent when it is opened, and later.
   private static final Duration FIRST_PATIENCE = Duration.ofSeconds(30);
 
   private static final Duration PATIENCE = Duration.ofMinutes(2);
@@ -94,7 +94,7 @@ final class Restic implements AutoCloseable {
   }
 
   private String create() throws IOException, InterruptedException {
-    // Two at once could leave the key of one with the config of the other.
+    // Two runs at once could leave the key of one run with the config of the other.
     synchronized (Restic.class) {
       if (readId().isEmpty()) {
         text(FIRST_PATIENCE, List.of("init"));
@@ -152,7 +152,7 @@ final class Restic implements AutoCloseable {
     return Files.write(Path.of("/proc/self").toRealPath().resolve("fd/" + fd), content);
   }
 
-  /// Empty if there is no repository.
+  /// Returns the repository's id, or "" if there is no repository.
   private String readId() throws IOException, InterruptedException {
     try {
       var config = text(FIRST_PATIENCE, List.of("cat", "config", "--no-lock"));
@@ -211,7 +211,7 @@ final class Restic implements AutoCloseable {
     return start(directory, arguments).await(reader, PATIENCE, watch);
   }
 
-  /// As [#run], for a command that reads what containers write in the directory.
+  /// Works like [#run], for a command that reads a directory in which containers write.
   <T> ResticProcess.Result<T> runInside(
       Path directory,
       List<String> arguments,

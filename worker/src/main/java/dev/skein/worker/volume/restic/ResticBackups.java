@@ -46,7 +46,7 @@ public final class ResticBackups implements BackupEngine {
   private static final int CHECKS_MAX = 3;
 
   private final ContainerRuntime containers;
-  private final VmRuntime machines;
+  private final VmRuntime vms;
   private final Path cache;
   private final InstantSource clock;
 
@@ -59,8 +59,8 @@ public final class ResticBackups implements BackupEngine {
 
   /// @param cache restic's own directory; made at the first use
   public ResticBackups(
-      ContainerRuntime containers, VmRuntime machines, Path cache, InstantSource clock) {
-    this.machines = machines;
+      ContainerRuntime containers, VmRuntime vms, Path cache, InstantSource clock) {
+    this.vms = vms;
     this.containers = containers;
     this.cache = cache;
     this.clock = clock;
@@ -96,7 +96,7 @@ public final class ResticBackups implements BackupEngine {
       var id = restic.open(order.getRepository(), true);
       var run = new BackupRun(restic, job, clock);
       var passes = earlier == null ? run.begin(volumes) : earlier.passes;
-      var users = new VolumeUsers(containers, machines, job, clock);
+      var users = new VolumeUsers(containers, vms, job, clock);
       var report =
           copiedAt != null
               ? run.upload(passes, copiedAt)

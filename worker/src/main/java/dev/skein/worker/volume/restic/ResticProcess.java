@@ -33,10 +33,10 @@ final class ResticProcess {
   /// On this signal restic removes its lock, and ends.
   private static final Signal INT = Signal.parse("INT");
 
-  /// After so many seconds without an answer, users hear what the run waits for.
+  /// After so many seconds without an answer, the progress says what the run waits for.
   private static final int SILENCE_TOLD_AFTER = 10;
 
-  /// Begins the message of a failure.
+  /// The message of a failure begins with these words.
   static final String MISSING = "there is no repository";
 
   /// Pairs of what restic or ssh says and what it means. The first that matches counts.
@@ -73,7 +73,7 @@ final class ResticProcess {
     }
   }
 
-  /// Hears from a run every second, and ends it by throwing.
+  /// A callback that runs every second, and ends the run by throwing.
   interface Watch {
     /// Gets the number of bytes that restic has written so far.
     void tick(long written) throws IOException;

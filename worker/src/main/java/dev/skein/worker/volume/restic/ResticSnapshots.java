@@ -45,7 +45,7 @@ record ResticSnapshots(List<Entry> all) {
 
   static final String VOID = "skein-void";
 
-  /// Older ones are left out of a list.
+  /// A list leaves out the older snapshots beyond this number.
   private static final int LISTED_MAX = 10_000;
 
   private static final Comparator<Entry> OLDEST_FIRST = Comparator.comparing(Entry::instant);

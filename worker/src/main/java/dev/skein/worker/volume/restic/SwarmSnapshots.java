@@ -57,7 +57,7 @@ public final class SwarmSnapshots implements AutoCloseable {
     return restic.open(access, create);
   }
 
-  /// Stands for a digest in tags. It is short, so that a command line has room for all images.
+  /// Returns a key for a digest in tags. It is short, so that a command line holds all images.
   public static String key(String digest) {
     return digest.substring("sha256:".length()).substring(0, 24);
   }

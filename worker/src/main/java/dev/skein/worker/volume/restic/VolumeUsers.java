@@ -35,10 +35,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// The containers and machines that use a job's volumes. They come from the node's own records,
+/// The containers and VMs that use a job's volumes. They come from the node's own records,
 /// because the leader knows neither one-off containers nor a task that has just started.
-record VolumeUsers(
-    ContainerRuntime containers, VmRuntime machines, VolumeJob job, InstantSource clock) {
+record VolumeUsers(ContainerRuntime containers, VmRuntime vms, VolumeJob job, InstantSource clock) {
 
   static final Duration COMMAND_LIMIT = Duration.ofHours(1);
   private static final int OUTPUT_BYTES_MAX = 600;
@@ -63,9 +62,9 @@ record VolumeUsers(
     }
   }
 
-  /// What is done while the containers are frozen.
+  /// Work that runs while the containers are frozen.
   interface Frozen {
-    /// The watch throws if they are not.
+    /// Does the work. The watch throws if the containers are no longer frozen.
     void run(ResticProcess.Watch watch) throws IOException, InterruptedException;
   }
 
@@ -73,7 +72,7 @@ record VolumeUsers(
   /// work.
   void whileFrozen(Duration limit, Frozen work) throws IOException, InterruptedException {
     var freezes = new CopyOnWriteArrayList<Freezer.Freeze>();
-    // The timer thaws them even if the work hangs.
+    // The timer thaws the containers even if the work hangs.
     var over =
         new CompletableFuture<Boolean>()
             .completeOnTimeout(true, limit.toMillis(), TimeUnit.MILLISECONDS);
@@ -82,7 +81,7 @@ record VolumeUsers(
       var before = starts();
       for (var container : running()) {
         var id = container.id();
-        freezes.add(machines.has(id) ? machines.freeze(id, limit) : containers.freeze(id, limit));
+        freezes.add(vms.has(id) ? vms.freeze(id, limit) : containers.freeze(id, limit));
         if (over.isDone()) {
           throw new PauseTimeoutException("thawed", limit);
         }
@@ -119,7 +118,7 @@ record VolumeUsers(
     var warnings = new ArrayList<String>();
     for (var name : job.getVolumesList()) {
       for (var id : containers.volumes().users(name)) {
-        var why = machines.runs(id) ? machines.unflushed(id) : "";
+        var why = vms.runs(id) ? vms.unflushed(id) : "";
         if (!why.isEmpty()) {
           warnings.add(
               "the backup holds the machine's disk in %s as after a power failure: %s"
@@ -162,7 +161,7 @@ record VolumeUsers(
     freezes.forEach(Freezer.Freeze::close);
   }
 
-  /// Changes when a container gets one of the volumes, or starts with it.
+  /// Returns a value that changes when a container gets one of the volumes, or starts with it.
   private Map<String, Object> starts() throws IOException {
     var starts = new HashMap<String, Object>();
     for (var name : job.getVolumesList()) {
@@ -177,11 +176,9 @@ record VolumeUsers(
     return starts;
   }
 
-  /// A machine's guest runs only once its runtime lists it.
+  /// A VM's guest runs only once its runtime lists it.
   private Optional<RunningTask> find(String id) throws IOException {
-    return machines.has(id)
-        ? Optional.of(machines.machine(id).sharedView())
-        : containers.access().find(id);
+    return vms.has(id) ? Optional.of(vms.vm(id).sharedView()) : containers.access().find(id);
   }
 
   private List<RunningTask> running() throws IOException {
@@ -210,7 +207,7 @@ record VolumeUsers(
     var tail = new AtomicReference<>(ByteString.EMPTY);
     var threads = Executors.newVirtualThreadPerTaskExecutor();
     String failure;
-    try (var command = (machines.has(run.getTarget()) ? machines : containers).exec(run.build())) {
+    try (var command = (vms.has(run.getTarget()) ? vms : containers).exec(run.build())) {
       for (var pipe : command.outputs()) {
         var _ = threads.submit(() -> keepEnd(pipe, tail));
       }

@@ -19,7 +19,7 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch) {
   /// Fills the volume if it is empty. The task must be one of its users.
   public void fill(Volume volume, String target) throws IOException {
     if (ConfinedPaths.inLayers(layers, target).isEmpty()) {
-      // Saves mounting the image.
+      // This early return saves mounting the image.
       return;
     }
     store.exclusively(
@@ -50,7 +50,7 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch) {
         AtomicFile.rename(next, data);
         return;
       }
-      // Others have mounted this very directory.
+      // Other containers have mounted this very directory.
       for (var name : VolumeStore.entries(next)) {
         Files.move(next.resolve(name), data.resolve(name));
       }
@@ -88,7 +88,7 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch) {
     }
   }
 
-  /// Returns false if the image has no such directory.
+  /// Copies the image's directory. Returns false if the image has no such directory.
   private boolean copy(String target, Path to) throws IOException {
     try (var image = PrivateMount.ofLayers(layers, scratch)) {
       var from = ConfinedPaths.resolve(image.root(), target);

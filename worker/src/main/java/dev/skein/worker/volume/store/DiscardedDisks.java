@@ -25,14 +25,14 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps the disks of ended machines and system containers as old copies, which are named after
+/// Keeps the disks of ended VMs and system containers as old copies, which are named after
 /// their replicas, and makes volumes of old copies. Thread-safe; calls block.
 public final class DiscardedDisks {
   private static final Logger LOG = LoggerFactory.getLogger(DiscardedDisks.class);
   private static final String DATA = "_data";
   private static final int PER_REPLICA = 5;
 
-  /// These apply instead while the node is short of space, or has many disks.
+  /// These limits apply instead while the node is short of space, or has many disks.
   private static final int PER_REPLICA_TIGHT = 2;
 
   private static final int FREE_PERCENT_TIGHT = 10;
@@ -109,7 +109,7 @@ public final class DiscardedDisks {
       if (Files.exists(pending.resolve(name).resolve(DATA))) {
         var retired = store.root().resolve(InactiveCopies.RETIRED);
         disk.makeDirectory(retired);
-        // A machine that migrates may end on one node several times.
+        // A VM that migrates may end on one node several times.
         disk.rename(pending, retired.resolve(taskId + "-" + clock.millis()));
         store.disksChanged();
       }

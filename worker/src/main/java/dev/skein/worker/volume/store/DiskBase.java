@@ -13,8 +13,8 @@ import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/// The image on which a machine's disk or a system container's root lies. The record travels with
-/// the files: a machine has it in a file, and a root in an attribute that no container can change.
+/// The image on which a VM's disk or a system container's root lies. The record travels with
+/// the files: a VM has it in a file, and a root in an attribute that no container can change.
 ///
 /// @param image the image's full name, with its digest
 /// @param files the digest of the image's files, which other labels or names don't change
@@ -23,7 +23,7 @@ public record DiskBase(String image, String files) {
   private static final String ATTRIBUTE = "trusted.skein.base";
   private static final int BYTES_MAX = 4096;
 
-  /// Null if the directory has no valid record.
+  /// Reads the record of a directory. Returns null if the directory has no valid record.
   public static @Nullable DiskBase of(Path data) {
     try (var arena = Arena.ofConfined()) {
       var value = arena.allocate(BYTES_MAX);
@@ -44,13 +44,13 @@ public record DiskBase(String image, String files) {
     }
   }
 
-  /// Records this below a root.
+  /// Writes this record to a container's root.
   public void mark(Path root) throws IOException {
     var text = new Gson().toJson(this);
     Libc.call("lsetxattr", root, ATTRIBUTE, text, text.getBytes(UTF_8).length, 0);
   }
 
-  /// Why the volume with this base can't lie on another image.
+  /// Returns the reason why the volume with this base can't lie on another image.
   public String conflict(String volume, String other) {
     return "volume %s keeps changes to the image %s, which would be corrupt on %s: use that image, or another volume"
         .formatted(volume, image, other);

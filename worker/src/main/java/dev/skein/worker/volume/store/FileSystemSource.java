@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/// Something to mount, in the words of mount(8).
+/// The source of a mount, in the terms of mount(8).
 ///
 /// @param type `bind` if `device` is a path of the node
 public record FileSystemSource(String type, String device, List<String> options) {
@@ -37,7 +37,7 @@ public record FileSystemSource(String type, String device, List<String> options)
     options = List.copyOf(options);
   }
 
-  /// Where a volume's content is. Looks up its server's name, which the kernel can't.
+  /// Returns the source of a volume's content. Resolves its server's name, which the kernel can't.
   public static FileSystemSource of(Volume volume) throws IOException {
     return of(volume, InetAddress::getByName);
   }
@@ -115,7 +115,7 @@ public record FileSystemSource(String type, String device, List<String> options)
     return type.equals("bind");
   }
 
-  /// The process that mounts it, or gives up after a minute.
+  /// Returns a process that mounts the source, or gives up after a minute.
   ProcessBuilder mounting(Path point) throws IOException {
     var builder = CIFS.contains(type) ? MountCall.process(this, point) : mountProgram(point);
     builder.command().addAll(0, List.of("timeout", "-s", "KILL", "60"));
@@ -132,7 +132,7 @@ public record FileSystemSource(String type, String device, List<String> options)
     return builder;
   }
 
-  /// Leaves out the options, which may hold a password.
+  /// Describes the source without its options, which may hold a password.
   @Override
   public String toString() {
     return device.replaceFirst("^([/\\\\]{2})[^/\\\\]*@", "$1") + " (" + type + ")";

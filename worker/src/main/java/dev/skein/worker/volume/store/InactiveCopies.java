@@ -90,7 +90,7 @@ public final class InactiveCopies {
   ///
   /// @return its `_data`
   Path forFiles(String volume, Instant now, Duration keep) throws IOException {
-    // It is made elsewhere, because a sweep deletes a job without copies.
+    // The copy is made elsewhere, because a sweep deletes a job without copies.
     var job = Files.createTempDirectory(root.resolve(volume), "seed-");
     Files.createDirectories(job.resolve(volume).resolve("_data"));
     var times =

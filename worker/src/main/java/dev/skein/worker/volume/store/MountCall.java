@@ -82,7 +82,7 @@ final class MountCall {
             location(MountCall.class) + ":" + location(Libc.class),
             MountCall.class.getName());
     builder.environment().keySet().retainAll(List.of("PATH"));
-    // In Base64, so that the locale's encoding does not matter.
+    // The arguments are in Base64, so that the locale's encoding does not matter.
     builder
         .environment()
         .put(VARIABLE, Base64.getEncoder().encodeToString(arguments.getBytes(UTF_8)));

@@ -57,7 +57,7 @@ final class PrivateMount implements AutoCloseable {
         base);
   }
 
-  /// The way into the file system, until [#close].
+  /// Returns the path of the file system's root, which is valid until [#close].
   Path root() {
     return root;
   }

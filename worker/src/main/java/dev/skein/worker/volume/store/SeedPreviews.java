@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/// Tells a deployment which volumes of relative binds this node has, and what its seeds would do.
+/// Tells a deployment which volumes of relative binds this node has, and previews their seeds.
 public final class SeedPreviews {
   private static final String STACK_LABEL = "com.docker.stack.namespace";
   private static final int CHANGES_MAX = 200;

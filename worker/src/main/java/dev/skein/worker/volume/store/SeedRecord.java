@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What seeds have put into a volume, as JSON beside its data. Earlier releases wrote only `seed`
-/// and `contents`. Change it only under the volume's lock.
+/// Records the files that seeds have put into a volume, as JSON beside its data. Earlier releases
+/// wrote only `seed` and `contents`. Change the record only under the volume's lock.
 final class SeedRecord {
   static final String FILE = "seed";
 
@@ -41,7 +41,7 @@ final class SeedRecord {
   Map<String, Integer> modes = new TreeMap<>();
   Set<String> tracked = new TreeSet<>();
 
-  /// As in the last manifest.
+  /// These fields repeat those of the last manifest.
   String path = "";
 
   List<String> mountFiles = List.of();

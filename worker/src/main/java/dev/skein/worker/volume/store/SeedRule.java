@@ -22,8 +22,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/// Decides for each file between what was shipped last, what the volume has, and what the client
-/// has. It changes nothing.
+/// Compares each file as it was shipped last, as the volume has it and as the client has it, and
+/// decides which version stays. Pure.
 final class SeedRule {
   /// The files by which PostgreSQL, MySQL, MariaDB and MongoDB mark their directories.
   private static final List<String> DATABASES =
@@ -31,7 +31,7 @@ final class SeedRule {
 
   /// The files of a volume.
   interface Tree {
-    /// A path's content. It may be any other text if it is none of the expected ones.
+    /// Returns a path's content. An unexpected content may be replaced by any other text.
     String content(String path, Set<String> expected) throws IOException;
 
     /// The paths in a directory.

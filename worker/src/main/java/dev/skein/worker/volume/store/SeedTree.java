@@ -58,7 +58,7 @@ record SeedTree(PinnedFile root) implements SeedRule.Tree {
     return content(path, _ -> true);
   }
 
-  /// The same, unless the size shows that it is none of those expected: a database may be large.
+  /// Returns the content, unless its size rules out all expected ones: a database may be large.
   @Override
   public String content(String path, Set<String> expected) throws IOException {
     return content(path, size -> expected.stream().anyMatch(each -> each.startsWith(size)));
@@ -126,7 +126,7 @@ record SeedTree(PinnedFile root) implements SeedRule.Tree {
           file.setAccess(uid, gid, stat.mode() & PERMISSIONS);
         }
       } catch (NoSuchFileException _) {
-        // The service has deleted it.
+        // The service has deleted the path.
       }
     }
     root.setAccess(uid, gid, root.stat().mode() & PERMISSIONS);
@@ -188,7 +188,7 @@ record SeedTree(PinnedFile root) implements SeedRule.Tree {
     }
   }
 
-  /// Gives another tree what is at a path.
+  /// Gives another tree the file or directory at a path.
   ///
   /// @param isReplaced leaves a file in place too, so that its successor replaces it in one step
   void setAside(String path, SeedTree kept, boolean isReplaced) throws IOException {

@@ -27,10 +27,10 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 
-/// Carries out what the [SeedRule] decides for one volume, whose lock the caller holds. The next
-/// update completes one that a crash has interrupted.
+/// Carries out the decisions of the [SeedRule] for one volume, whose lock the caller holds. The
+/// next update completes an update that a crash has interrupted.
 record SeedUpdate(VolumeStore store, Volume volume, SeedTree tree, SeedRecord record) {
-  /// How long the files that a seed replaces or removes are kept.
+  /// The files that a seed replaces or removes are kept for this long.
   private static final Duration KEEP = Duration.ofDays(7);
 
   private static final int NAMED_MAX = 5;

@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 public final class StagedMounts implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StagedMounts.class);
 
-  /// Outside the data root, so that deleting the data root can't reach a server's files.
+  /// This lies outside the data root, so that deleting the data root can't reach a server's files.
   private static final Path BASE = Path.of("/run");
 
   /// A bind mount loses these when runc sets other flags.
@@ -30,12 +30,12 @@ public final class StagedMounts implements AutoCloseable {
     prefix = "skein-mount-" + daemonId + "+";
   }
 
-  /// What runc is to mount for a volume. Valid until [#close].
+  /// Returns the source that runc is to mount for a volume. It is valid until [#close].
   public FileSystemSource stage(FileSystemSource source) throws IOException {
     if (source.isBind() || source.type().equals("tmpfs")) {
       return source;
     }
-    // Open to root only.
+    // Only root can open the directory.
     stages.add(Files.createTempDirectory(BASE, prefix));
     var point = Files.createDirectory(point(stages.getLast()));
     Programs.runToEnd("cannot mount " + source, source.mounting(point));
@@ -44,7 +44,7 @@ public final class StagedMounts implements AutoCloseable {
     return new FileSystemSource("bind", point.toString(), options);
   }
 
-  /// Unmounts what a killed daemon left. Call it before containers start.
+  /// Unmounts the mounts that a killed daemon left. Call this before containers start.
   public void sweep() throws IOException {
     try (var left = Files.newDirectoryStream(BASE, prefix + "*")) {
       left.forEach(StagedMounts::remove);
@@ -63,7 +63,7 @@ public final class StagedMounts implements AutoCloseable {
       LOG.debug("{} was probably never mounted", point, e);
     }
     try {
-      // Never with their content.
+      // Only an empty mount point is deleted, never its content.
       Files.deleteIfExists(point);
       Files.deleteIfExists(stage);
     } catch (IOException e) {

@@ -24,7 +24,7 @@ public record VolumeFileAccess(VolumeStore store) {
     void run(ConfinedTree tree) throws IOException;
   }
 
-  /// Deletes what the copies of an earlier daemon have left.
+  /// Deletes the files that the copies of an earlier daemon have left.
   public void sweep() throws IOException {
     if (Files.exists(store.root().resolve(INCOMING))) {
       DISK.erase(store.root().resolve(INCOMING));

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// reads what a [VolumeStaging] writes, so it holds after a restart and outside a swarm.
 /// Thread-safe.
 public final class VolumeGuard {
-  /// In a volume: a symbolic link to the job's id, which can be made on a full disk too.
+  /// This entry of a volume is a symbolic link to the job's id, which a full disk allows too.
   static final String SEAL = "seal";
 
   static final String STAGING = ".staging";
@@ -56,7 +56,7 @@ public final class VolumeGuard {
     }
   }
 
-  /// What remains of a volume that has left, also after its retired copy is deleted.
+  /// The record of a volume that has left, which remains after its retired copy is deleted.
   ///
   /// @param containers those that had it
   /// @param replicas those that left with it, as `db.1`
@@ -72,12 +72,12 @@ public final class VolumeGuard {
     jobs = Map.copyOf(byVolume);
   }
 
-  /// Sets the way from a task's id to its replica, as `db.1`; "" for a one-off container.
+  /// Sets the function from a task's id to its replica, such as `db.1`; "" for a one-off container.
   public void setReplicas(UnaryOperator<String> ofTask) {
     replicas = ofTask;
   }
 
-  /// Sets the way from a volume's name to the one-off containers that mount it, started or not.
+  /// Sets the function from a volume to the one-off containers that mount it, started or not.
   public void setOneOffs(Function<String, List<String>> ofVolume) {
     oneOffs = ofVolume;
   }
@@ -104,7 +104,7 @@ public final class VolumeGuard {
     }
   }
 
-  /// Why nobody may use or create the volume, or "".
+  /// Returns the reason why nobody may use or create the volume, or "".
   ///
   /// @param own a job whose seal and staging directory are no obstacle
   String obstacle(String name, String own) throws IOException {
@@ -139,7 +139,7 @@ public final class VolumeGuard {
                     .formatted(root.resolve(name).resolve(SEAL)));
   }
 
-  /// Why the volume must not be removed, or "".
+  /// Returns the reason why the volume must not be removed, or "".
   String keeper(String name) throws IOException {
     var job = jobs.get(name);
     return job == null ? obstacle(name, "") : "volume job " + job;
@@ -193,8 +193,8 @@ public final class VolumeGuard {
         : null;
   }
 
-  /// Lets those who are refused now have the volume that a user has created. A later restore of the
-  /// swarm may still send back replicas that expect the former one.
+  /// Admits the refused containers to a volume that a user has created anew. A later restore of the
+  /// swarm may still send back replicas that expect the former volume.
   void created(String name) throws IOException {
     var left = departure(name);
     if (left != null && restoreIndex <= left.restoreIndex) {

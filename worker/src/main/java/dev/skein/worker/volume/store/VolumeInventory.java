@@ -26,10 +26,10 @@ public final class VolumeInventory {
 
   private static final String FILLED = "filled";
 
-  /// How many entries of an anonymous volume are examined, the nearest to its top first.
+  /// The most entries of an anonymous volume that are examined, the nearest to its top first.
   static final int ENTRIES_MAX = 2_000;
 
-  /// What a task writes below these targets is not worth waiting for.
+  /// The files that a task writes below these targets are not worth waiting for.
   private static final Pattern SCRATCH =
       Pattern.compile("/(tmp|run|var/(tmp|run|cache|log))(/.*)?");
 
@@ -37,7 +37,7 @@ public final class VolumeInventory {
 
   private VolumeInventory() {}
 
-  /// Leaves out the anonymous volumes that end with their containers.
+  /// Lists the volumes, except for the anonymous volumes that end with their containers.
   public static NodeVolumeNames of(VolumeStore store) throws IOException {
     var names = NodeVolumeNames.newBuilder();
     for (var name : store.names()) {

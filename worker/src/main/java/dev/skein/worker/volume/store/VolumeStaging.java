@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 /// Seals, stages, places and retires the volumes of jobs. Each call can be repeated, and completes
 /// what a crash has interrupted. Thread-safe for different jobs; calls block.
 public final class VolumeStaging {
-  /// What a copy has of a volume's directory.
+  /// The entries of a volume's directory that a copy includes.
   public static final List<String> PARTS = List.of("volume", "seed", "_data");
 
   private final VolumeStore store;
@@ -119,13 +119,13 @@ public final class VolumeStaging {
 
   /// The containers that run with the volume, or are about to. A seal keeps it from getting more.
   public List<String> running(String name) throws IOException {
-    // In this order, because a container runs before it stops starting.
+    // The order matters, because a container runs before it stops starting.
     return store.users(name).stream().filter(id -> store.isStarting(id) || runs.test(id)).toList();
   }
 
   public void seal(VolumeJob job) throws IOException {
     if (job.getSourceLost() && Files.exists(retired(job).resolve(InactiveCopies.KEPT))) {
-      // It has sealed them all before. A volume without its seal is a new one.
+      // The job has sealed all its volumes before. A volume without its seal is a new volume.
       return;
     }
     each(
@@ -158,7 +158,7 @@ public final class VolumeStaging {
         });
   }
 
-  /// Where the job's target collects the volumes.
+  /// Returns the directory in which the job's target collects the volumes.
   public Path staging(VolumeJob job) {
     return root.resolve(VolumeGuard.STAGING).resolve(job.getId());
   }

@@ -74,7 +74,7 @@ public final class VolumeStore {
     return disks;
   }
 
-  /// Sets who is told, on any thread, that a disk or an old copy has come or gone.
+  /// Sets the listener that hears, on any thread, that a disk or an old copy has come or gone.
   public void onDisksChange(Runnable told) {
     disksListener = told;
   }
@@ -88,17 +88,17 @@ public final class VolumeStore {
     return guard;
   }
 
-  /// Sets how to find the replica that keeps a task's anonymous volumes. It is "" for none.
+  /// Sets the function that finds the replica with a task's anonymous volumes, or "" for none.
   public void setReplicas(UnaryOperator<String> byTask) {
     replicas = byTask;
   }
 
-  /// Sets whom to call when a volume may have changed. The listener must not block.
+  /// Sets the listener for possible changes of a volume. The listener must not block.
   public void onChange(Runnable listener) {
     changed = listener;
   }
 
-  /// Sets whom to call when files were set aside for a time. The listener must not block.
+  /// Sets the listener for files that were set aside for a time. The listener must not block.
   public void onSetAside(Runnable listener) {
     setAside = listener;
   }
@@ -210,7 +210,7 @@ public final class VolumeStore {
   /// Lets a container count as running while it starts. Throws if a job has sealed or taken one of
   /// its volumes since [#acquire].
   public Start start(String taskId) throws IOException {
-    // First: a job seals and then looks here, so one of the two sees the other.
+    // This comes first: a job seals and then looks here, so one of the two sees the other.
     starting.add(taskId);
     try {
       for (var name : held().getOrDefault(taskId, Set.of())) {
@@ -231,7 +231,7 @@ public final class VolumeStore {
     return starting.contains(taskId);
   }
 
-  /// From now on makes no volume while the file is missing, because its disk is missing then.
+  /// Stops the creation of volumes while the file is missing, because their disk is missing then.
   void requireForNew(Path file) {
     required = file;
   }
@@ -253,7 +253,7 @@ public final class VolumeStore {
     }
     // Volumes may hold set-uid programs, and their options passwords.
     makeDirectory(root, "rwx------");
-    // Also for a volume whose removal broke off.
+    // This also repairs a volume whose removal broke off.
     makeDirectory(root.resolve(wanted.getName()).resolve("_data"), "rwxr-xr-x");
     return exists(wanted.getName()) ? get(wanted.getName()) : write(wanted);
   }
@@ -319,7 +319,7 @@ public final class VolumeStore {
     }
   }
 
-  /// Throws [NoSuchFileException] if the node has no such volume.
+  /// Returns a volume. Throws [NoSuchFileException] if the node has no such volume.
   public Volume get(String name) throws IOException {
     var file = existing(name).resolve("volume");
     try {
@@ -370,7 +370,7 @@ public final class VolumeStore {
     }
   }
 
-  /// Removes a volume with its data unless tasks or a job have it, and returns those.
+  /// Removes a volume with its data unless tasks or a job use it, and returns these users.
   public List<String> removeUnlessUsed(String name) throws IOException {
     return exclusively(
         name,
@@ -392,7 +392,7 @@ public final class VolumeStore {
   private static void delete(Path directory) throws IOException {
     // rm would empty a mount at _data itself, and a bind mount of the same file system below it.
     FileTree.requireNoMount(directory);
-    // First, or a new volume of this name would seem to have lost its files if this breaks off.
+    // The record goes first, or after a crash a new volume of this name would seem to lack files.
     Files.deleteIfExists(directory.resolve(SeedRecord.FILE));
     // Unlike the JDK, rm copes with any depth.
     Programs.runToEnd(

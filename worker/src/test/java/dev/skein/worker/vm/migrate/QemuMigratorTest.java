@@ -105,8 +105,8 @@ class QemuMigratorTest {
       migrator = open();
     }
 
-    RunningVm machine() throws IOException {
-      return lab.runtime().machine(ID);
+    RunningVm vm() throws IOException {
+      return lab.runtime().vm(ID);
     }
 
     VolumeStaging shelf() {
@@ -162,7 +162,7 @@ class QemuMigratorTest {
     var options = Objects.requireNonNull(spec.container());
     order = VolumeOrder.newBuilder().setSourceAddr("127.0.0.1").setSourceName("w1");
     order.getTaskSpecBuilder().setRuntime("vm").setContainerSpec(options.spec());
-    order.getTaskBuilder().setId(ID).getStatusBuilder().setVm(source.machine().status());
+    order.getTaskBuilder().setId(ID).getStatusBuilder().setVm(source.vm().status());
     order
         .getJobBuilder()
         .setTaskId(ID)
@@ -211,7 +211,7 @@ class QemuMigratorTest {
     source.migrator.undo(job());
     target.migrator.undo(job());
     target.shelf().discard(job());
-    assertThat(source.machine().state()).isEqualTo("running");
+    assertThat(source.vm().state()).isEqualTo("running");
     assertThat(target.lab.runtime().arriving()).isEmpty();
   }
 
@@ -241,7 +241,7 @@ class QemuMigratorTest {
       assertThat(target.lab.runtime().arriving()).isEmpty();
       assertThatThrownBy(() -> source.migrator.handOver(job(), _ -> {}))
           .isInstanceOf(IOException.class);
-      assertThat(source.machine().state()).as("before any order").isEqualTo("running");
+      assertThat(source.vm().state()).as("before any order").isEqualTo("running");
     }
     fail();
 
@@ -251,8 +251,8 @@ class QemuMigratorTest {
     }
     source.restart();
     source.migrator.retain(Set.of());
-    assertThat(source.machine().state()).isEqualTo("postmigrate");
-    assertThat(source.machine().resume()).isFalse();
+    assertThat(source.vm().state()).isEqualTo("postmigrate");
+    assertThat(source.vm().resume()).isFalse();
     fail();
 
     try (var _ = serve("switched")) {
@@ -260,15 +260,15 @@ class QemuMigratorTest {
       handOver();
     }
     target.restart();
-    assertThat(target.machine().state()).isEqualTo("paused");
+    assertThat(target.vm().state()).isEqualTo("paused");
     var assigned = Task.newBuilder().setId(ID).setMigrationId("switched").build();
     var taken = new FutureTask<>(() -> target.migrator.takeOver(assigned));
     Thread.startVirtualThread(taken);
     target.shelf().place(job());
     var _ = target.migrator.moveIn(job());
     assertThat(taken.get().exit()).isNotDone();
-    assertThat(target.machine().state()).isEqualTo("running");
-    assertThat(source.machine().state()).isEqualTo("postmigrate");
+    assertThat(target.vm().state()).isEqualTo("running");
+    assertThat(source.vm().state()).isEqualTo("postmigrate");
     assertThat(target.shelf().store().users("root")).containsExactly(ID);
     assertThat(target.file("root", "notes")).hasContent("kept");
     for (var name : Set.of("extra", "fixed")) {
@@ -277,7 +277,7 @@ class QemuMigratorTest {
     }
 
     // The guest counts its boots on the kept disk.
-    var spec = target.machine().spec();
+    var spec = target.vm().spec();
     target.lab.runtime().remove(ID);
     target.lab.run(spec);
     target.lab.awaitLine(ID, "2");

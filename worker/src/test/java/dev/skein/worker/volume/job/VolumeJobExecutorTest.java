@@ -77,7 +77,7 @@ class VolumeJobExecutorTest {
   /// How the next pulls end; "" for success.
   private final BlockingQueue<String> endings = new LinkedBlockingQueue<>();
 
-  /// The steps that were taken with a machine.
+  /// The steps that were taken with a VM.
   private final List<JobStep> taken = new CopyOnWriteArrayList<>();
 
   private final AtomicInteger pulling = new AtomicInteger();

@@ -39,10 +39,7 @@ final class BackupLab {
     volumes = runtime.volumes().directory();
     backups =
         new ResticBackups(
-            runtime,
-            machines(runtime, directory),
-            directory.resolve("cache"),
-            InstantSource.system());
+            runtime, vms(runtime, directory), directory.resolve("cache"), InstantSource.system());
     access.setPassword(ByteString.copyFromUtf8("\uFEFF" + PASSWORD + "\r\n"));
     spec().setName("safe").setUrl(directory.resolve("re po").toString());
   }
@@ -117,8 +114,8 @@ final class BackupLab {
     return output;
   }
 
-  /// A runtime without machines.
-  static VmRuntime machines(ContainerRuntime containers, Path directory) {
+  /// A runtime without VMs.
+  static VmRuntime vms(ContainerRuntime containers, Path directory) {
     return new VmRuntime(directory.resolve("vm"), "test", containers, InstantSource.system());
   }
 }

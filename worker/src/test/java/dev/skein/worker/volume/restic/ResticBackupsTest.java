@@ -167,7 +167,7 @@ class ResticBackupsTest {
     var backups =
         new ResticBackups(
             containers.runtime(),
-            BackupLab.machines(containers.runtime(), directory),
+            BackupLab.vms(containers.runtime(), directory),
             directory.resolve("cache"),
             settled);
     var order = lab.order(BACKUP_CONSISTENCY_STOP, "staged").setRestartsEarly(true);
@@ -208,7 +208,7 @@ class ResticBackupsTest {
     var users =
         new VolumeUsers(
             containers.runtime(),
-            BackupLab.machines(containers.runtime(), containers.directory),
+            BackupLab.vms(containers.runtime(), containers.directory),
             job,
             InstantSource.system());
     assertThatThrownBy(
@@ -300,7 +300,7 @@ class ResticBackupsTest {
     job.getBackupBuilder().clearCommand().addAllCommand(List.of("sh", "-c", script));
     return new VolumeUsers(
         containers.runtime(),
-        BackupLab.machines(containers.runtime(), containers.directory),
+        BackupLab.vms(containers.runtime(), containers.directory),
         job.build(),
         InstantSource.system());
   }
@@ -478,7 +478,7 @@ class ResticBackupsTest {
     var ahead = InstantSource.offset(InstantSource.system(), Duration.ofHours(1));
     new ResticBackups(
             containers.runtime(),
-            BackupLab.machines(containers.runtime(), directory),
+            BackupLab.vms(containers.runtime(), directory),
             directory.resolve("cache"),
             ahead)
         .backUp(lab.stopped("skewed").build(), lab.volumes, _ -> {});

@@ -26,7 +26,7 @@ class VmFreezeTest {
           .singleElement()
           .asString()
           .contains("power failure: no guest agent runs");
-      assertThat(lab.runtime().machine("frozen").state()).isEqualTo("running");
+      assertThat(lab.runtime().vm("frozen").state()).isEqualTo("running");
     } finally {
       lab.close();
     }

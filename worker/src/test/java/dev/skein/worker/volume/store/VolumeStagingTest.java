@@ -61,7 +61,7 @@ class VolumeStagingTest {
 
   private Path root;
   private VolumeStore store;
-  private VolumeStaging shelf;
+  private VolumeStaging staging;
 
   @BeforeEach
   void start() {
@@ -71,7 +71,7 @@ class VolumeStagingTest {
 
   private void restart(String boot, DurableChanges disk) {
     store = new VolumeStore(root, CLOCK);
-    shelf = new VolumeStaging(store, running::contains, boot, CLOCK, disk);
+    staging = new VolumeStaging(store, running::contains, boot, CLOCK, disk);
   }
 
   private static CreateVolumeRequest named(String name) {
@@ -86,18 +86,18 @@ class VolumeStagingTest {
   }
 
   private void stage(VolumeJob job) throws IOException {
-    shelf.reserve(job);
-    if (!shelf.isComplete(job)) {
+    staging.reserve(job);
+    if (!staging.isComplete(job)) {
       for (var name : NAMES) {
-        var data = Files.createDirectory(shelf.staging(job).resolve(name).resolve("_data"));
+        var data = Files.createDirectory(staging.staging(job).resolve(name).resolve("_data"));
         Files.writeString(data.resolve("f"), "new");
       }
     }
-    shelf.complete(job);
+    staging.complete(job);
   }
 
   private List<RetiredVolume> spares() throws IOException {
-    return shelf.spares().list(_ -> false);
+    return staging.spares().list(_ -> false);
   }
 
   /// Some thousand calls of fsync would take long on a busy disk.
@@ -171,7 +171,7 @@ class VolumeStagingTest {
         } catch (Crash e) {
           crashed = true;
           restart("boot1", new Mortal(-1));
-          shelf.spares().sweep(Instant.EPOCH, _ -> false);
+          staging.spares().sweep(Instant.EPOCH, _ -> false);
           always.run();
           phase.run();
           // Its report may be lost too.
@@ -206,7 +206,7 @@ class VolumeStagingTest {
   void aSourceRetiresItsVolumesWhereverItDies() throws IOException {
     crashEverywhere(
         () -> fill("user"),
-        List.of(() -> shelf.seal(MOVE), () -> shelf.retire(ORDER)),
+        List.of(() -> staging.seal(MOVE), () -> staging.retire(ORDER)),
         this::neverEmpty,
         () -> {
           assertThat(store.names()).isEmpty();
@@ -218,7 +218,8 @@ class VolumeStagingTest {
   void aRestoreReplacesVolumesWhereverItDies() throws IOException {
     crashEverywhere(
         () -> fill("user"),
-        List.of(() -> stage(OVERWRITE), () -> shelf.seal(OVERWRITE), () -> shelf.place(OVERWRITE)),
+        List.of(
+            () -> stage(OVERWRITE), () -> staging.seal(OVERWRITE), () -> staging.place(OVERWRITE)),
         this::neverEmpty,
         () -> {
           for (var name : NAMES) {
@@ -236,9 +237,9 @@ class VolumeStagingTest {
         () -> fill("user"),
         List.of(
             () -> stage(OVERWRITE),
-            () -> shelf.seal(OVERWRITE),
-            () -> shelf.unseal(OVERWRITE),
-            () -> shelf.discard(OVERWRITE)),
+            () -> staging.seal(OVERWRITE),
+            () -> staging.unseal(OVERWRITE),
+            () -> staging.discard(OVERWRITE)),
         this::neverEmpty,
         () -> {
           var volume = store.acquire(named("db"), "next", "/d");
@@ -251,8 +252,8 @@ class VolumeStagingTest {
   @Test
   void aSealKeepsEverybodyOutUntilItsOwnJobLiftsIt() throws IOException {
     fill("prepared");
-    shelf.seal(MOVE);
-    shelf.unseal(MOVE.toBuilder().setId("other").build());
+    staging.seal(MOVE);
+    staging.unseal(MOVE.toBuilder().setId("other").build());
     restart("boot2", new DurableChanges());
 
     assertThatThrownBy(() -> store.acquire(named("db"), "late", "/d"))
@@ -260,12 +261,12 @@ class VolumeStagingTest {
         .hasMessageContaining("delete " + root.resolve("db/seal"));
     assertThatThrownBy(() -> store.start("prepared")).hasMessageContaining("sealed");
     assertThatThrownBy(() -> store.create(named("db"))).hasMessageContaining("sealed");
-    assertThatThrownBy(() -> shelf.check(MOVE.toBuilder().setId("other").build()))
+    assertThatThrownBy(() -> staging.check(MOVE.toBuilder().setId("other").build()))
         .hasMessageContaining("sealed");
     store.release(_ -> true);
     assertThat(store.removeUnlessUsed("db")).singleElement().asString().contains("sealed");
 
-    shelf.unseal(MOVE);
+    staging.unseal(MOVE);
     assertThat(store.removeUnlessUsed("db")).isEmpty();
   }
 
@@ -276,9 +277,9 @@ class VolumeStagingTest {
     }
     running.add("runs");
     try (var _ = store.start("starts")) {
-      assertThat(shelf.running("db")).containsExactly("runs", "starts");
+      assertThat(staging.running("db")).containsExactly("runs", "starts");
     }
-    assertThat(shelf.running("db")).containsExactly("runs");
+    assertThat(staging.running("db")).containsExactly("runs");
   }
 
   @Test
@@ -293,59 +294,59 @@ class VolumeStagingTest {
   @Test
   void aTargetReservesOnlyFreeNamesAndOverwritesNothing() throws IOException {
     store.create(named("wal"));
-    assertThatThrownBy(() -> shelf.reserve(RESTORE)).hasMessageContaining("wal exists already");
+    assertThatThrownBy(() -> staging.reserve(RESTORE)).hasMessageContaining("wal exists already");
     store.removeUnlessUsed("wal");
     stage(RESTORE);
     assertThatThrownBy(() -> store.create(named("wal")))
         .hasMessageContaining("reserved by job job1");
-    assertThatThrownBy(() -> shelf.reserve(RESTORE.toBuilder().setId("other").build()))
+    assertThatThrownBy(() -> staging.reserve(RESTORE.toBuilder().setId("other").build()))
         .hasMessageContaining("reserved");
 
     Files.createDirectory(root.resolve("wal"));
-    assertThatThrownBy(() -> shelf.place(RESTORE)).hasMessageContaining("in the way");
+    assertThatThrownBy(() -> staging.place(RESTORE)).hasMessageContaining("in the way");
     Files.delete(root.resolve("wal"));
-    shelf.place(RESTORE);
+    staging.place(RESTORE);
     assertThat(store.names()).isEqualTo(NAMES);
   }
 
   @Test
   void aRestoreWithoutItsCopyRetiresNothing() throws IOException {
     fill("user");
-    shelf.seal(OVERWRITE);
-    assertThatThrownBy(() -> shelf.place(OVERWRITE)).hasMessageContaining("is missing");
+    staging.seal(OVERWRITE);
+    assertThatThrownBy(() -> staging.place(OVERWRITE)).hasMessageContaining("is missing");
     assertThat(store.names()).isEqualTo(NAMES);
   }
 
   @Test
   void aMoveKeepsAnIncompleteCopyUnlessTheMachineHasRestarted() throws IOException {
-    shelf.reserve(MOVE);
-    var file = Files.writeString(shelf.staging(MOVE).resolve("db/part"), "half");
+    staging.reserve(MOVE);
+    var file = Files.writeString(staging.staging(MOVE).resolve("db/part"), "half");
     restart("boot1", new DurableChanges());
-    shelf.reserve(MOVE);
+    staging.reserve(MOVE);
     assertThat(file).exists();
     restart("boot2", new DurableChanges());
-    shelf.reserve(MOVE);
+    staging.reserve(MOVE);
     assertThat(file.getParent()).isEmptyDirectory();
-    assertThatThrownBy(() -> shelf.complete(MOVE)).hasMessageContaining("no directory _data");
+    assertThatThrownBy(() -> staging.complete(MOVE)).hasMessageContaining("no directory _data");
   }
 
   @Test
   void aCopyWithoutAnOrderIsDeletedOnlyIfItIsIncomplete() throws IOException {
     var other = RESTORE.toBuilder().setId("other").clearVolumes().addVolumes("logs").build();
     assertThat(InactiveCopies.wereEverIn(root)).isFalse();
-    shelf.reserve(other);
+    staging.reserve(other);
     assertThat(InactiveCopies.wereEverIn(root)).isTrue();
     stage(RESTORE);
-    assertThat(shelf.spares().list(_ -> true)).isEmpty();
+    assertThat(staging.spares().list(_ -> true)).isEmpty();
 
-    assertThat(shelf.spares().sweep(Instant.MAX, _ -> true)).isNull();
-    assertThat(shelf.staging(other)).doesNotExist();
+    assertThat(staging.spares().sweep(Instant.MAX, _ -> true)).isNull();
+    assertThat(staging.staging(other)).doesNotExist();
     assertThat(spares()).extracting(RetiredVolume::getName).isEqualTo(NAMES);
 
-    shelf.spares().discard(spares().getFirst().getId(), _ -> false);
+    staging.spares().discard(spares().getFirst().getId(), _ -> false);
     assertThat(store.create(named("db")).getName()).isEqualTo("db");
     assertThat(spares()).extracting(RetiredVolume::getName).containsExactly("wal");
-    assertThatThrownBy(() -> shelf.spares().discard("../wal", _ -> false))
+    assertThatThrownBy(() -> staging.spares().discard("../wal", _ -> false))
         .hasMessageContaining("no such retired volume");
   }
 
@@ -353,13 +354,13 @@ class VolumeStagingTest {
   void aRetiredCopyStaysForItsTimeOrForEver() throws IOException {
     for (var job : List.of(MOVE, MOVE.toBuilder().setId("forever").clearKeepOld().build())) {
       fill(job.getId());
-      shelf.seal(job);
-      shelf.retire(ORDER.toBuilder().setJob(job).build());
+      staging.seal(job);
+      staging.retire(ORDER.toBuilder().setJob(job).build());
     }
     store.release(_ -> true);
-    assertThat(shelf.spares().sweep(TOMORROW.minusSeconds(1), _ -> true)).isEqualTo(TOMORROW);
+    assertThat(staging.spares().sweep(TOMORROW.minusSeconds(1), _ -> true)).isEqualTo(TOMORROW);
     assertThat(spares()).hasSize(4);
-    assertThat(shelf.spares().sweep(TOMORROW, _ -> true)).isNull();
+    assertThat(staging.spares().sweep(TOMORROW, _ -> true)).isNull();
     assertThat(spares()).hasSize(2).noneMatch(RetiredVolume::hasExpiresAt);
   }
 
@@ -367,9 +368,9 @@ class VolumeStagingTest {
   void whoExpectsTheDataThatHasLeftIsToldWhereItWent() throws IOException {
     fill("stopped");
     store.guard().setOneOffs(name -> name.equals("db") ? List.of("unstarted") : List.of());
-    shelf.seal(MOVE);
-    shelf.retire(ORDER);
-    shelf.spares().sweep(TOMORROW, _ -> true);
+    staging.seal(MOVE);
+    staging.retire(ORDER);
+    staging.spares().sweep(TOMORROW, _ -> true);
     assertThatThrownBy(() -> store.start("stopped")).hasMessageContaining("was moved");
     store.guard().setReplicas(id -> id.equals("stopped") ? "" : id);
 
@@ -400,8 +401,8 @@ class VolumeStagingTest {
     var lost = ORDER.toBuilder().setJob(RESTORE.toBuilder().setSourceLost(true)).build();
     for (var user : List.of("before", "after")) {
       fill(user);
-      shelf.seal(lost.getJob());
-      shelf.retire(lost);
+      staging.seal(lost.getJob());
+      staging.retire(lost);
     }
     hasOldCopies();
     assertThat(store.users("db")).containsExactly("after");
@@ -409,11 +410,11 @@ class VolumeStagingTest {
 
   @Test
   void aSourceMustHavePlainVolumes() throws Exception {
-    assertThatThrownBy(() -> shelf.check(MOVE)).hasMessageContaining("db does not exist");
-    shelf.check(RESTORE);
+    assertThatThrownBy(() -> staging.check(MOVE)).hasMessageContaining("db does not exist");
+    staging.check(RESTORE);
     var options = Map.of("type", "tmpfs", "device", "tmpfs");
     store.create(named("db").toBuilder().putAllDriverOpts(options).build());
-    assertThatThrownBy(() -> shelf.check(RESTORE)).hasMessageContaining("driver options");
+    assertThatThrownBy(() -> staging.check(RESTORE)).hasMessageContaining("driver options");
     store.removeUnlessUsed("db");
 
     fill("user");
@@ -421,7 +422,7 @@ class VolumeStagingTest {
     var mount = new ProcessBuilder("mount", "-t", "tmpfs", "tmpfs", point);
     assumeTrue(mount.start().waitFor() == 0, "needs the right to mount");
     try {
-      assertThatThrownBy(() -> shelf.check(MOVE)).hasMessageContaining("a mount at " + point);
+      assertThatThrownBy(() -> staging.check(MOVE)).hasMessageContaining("a mount at " + point);
     } finally {
       Programs.runToEnd("cannot unmount", List.of("umount", "--lazy", point));
     }
@@ -429,20 +430,20 @@ class VolumeStagingTest {
 
   @Test
   void aCopyBringsItsLabelsButNothingThatLeadsOutOfItOrLetsItBePruned() throws IOException {
-    shelf.reserve(RESTORE);
+    staging.reserve(RESTORE);
     var told =
         Volume.newBuilder()
             .putLabels("team", "red")
             .putLabels(VolumeStore.ANONYMOUS, "")
             .putOptions("device", directory.toString());
     for (var name : NAMES) {
-      var staged = shelf.staging(RESTORE).resolve(name);
+      var staged = staging.staging(RESTORE).resolve(name);
       Files.createDirectory(staged.resolve("_data"));
       Files.createSymbolicLink(staged.resolve("users"), directory);
       CheckedFile.write(staged.resolve("volume"), told.build().toByteArray(), false);
     }
-    shelf.complete(RESTORE);
-    shelf.place(RESTORE);
+    staging.complete(RESTORE);
+    staging.place(RESTORE);
 
     var volume = store.acquire(named("db"), "task", "/d");
     assertThat(directory.resolve("task")).doesNotExist();
@@ -453,7 +454,7 @@ class VolumeStagingTest {
   @Test
   void aDirectoryForOldCopiesStaysWhileItsJobMayFillIt() throws IOException {
     var kept = Files.createDirectories(root.resolve(".retired/job1"));
-    shelf.spares().sweep(TOMORROW, _ -> false);
+    staging.spares().sweep(TOMORROW, _ -> false);
     assertThat(kept).exists();
   }
 
@@ -463,7 +464,7 @@ class VolumeStagingTest {
     var outside = Files.createDirectory(directory.resolve("outside"));
     Work stageMore =
         () -> {
-          var folder = Files.createDirectories(shelf.staging(job).resolve("db/_data/link"));
+          var folder = Files.createDirectories(staging.staging(job).resolve("db/_data/link"));
           Files.writeString(folder.resolve("a"), "a");
           Files.writeString(folder.resolve("b"), "b");
         };
@@ -473,7 +474,7 @@ class VolumeStagingTest {
           Files.writeString(root.resolve("db/_data/later"), "stays");
           Files.createSymbolicLink(root.resolve("db/_data/link"), outside);
         },
-        List.of(() -> stage(job), stageMore, () -> shelf.seal(job), () -> shelf.place(job)),
+        List.of(() -> stage(job), stageMore, () -> staging.seal(job), () -> staging.place(job)),
         this::neverEmpty,
         () -> {
           var data = Path.of(store.acquire(named("db"), "next", "/d").getMountpoint());
@@ -491,7 +492,7 @@ class VolumeStagingTest {
     new VolumeFileAccess(store)
         .run(
             CopyRequest.newBuilder().setVolume("db").setInward(true).build(),
-            _ -> assertThatThrownBy(() -> shelf.check(MOVE)).hasMessageContaining("skein cp"));
-    shelf.check(MOVE);
+            _ -> assertThatThrownBy(() -> staging.check(MOVE)).hasMessageContaining("skein cp"));
+    staging.check(MOVE);
   }
 }

@@ -135,6 +135,10 @@ public final class LoginStore {
     Process process =
         new ProcessBuilder(program, action).redirectError(ProcessBuilder.Redirect.INHERIT).start();
     var result = Subprocess.of(process).input(input).outputLimit(ANSWER_BYTES_MAX).await();
+    IOException unread = result.inputFailure();
+    if (unread != null) {
+      throw unread;
+    }
     String answer = result.output();
     if (result.succeeded()) {
       return answer;

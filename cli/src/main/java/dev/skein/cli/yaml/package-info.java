@@ -1,4 +1,4 @@
-/// The reader of YAML files, for the daemon's configuration and for experiments.
+/// Reads YAML, for Compose files, the daemon's configuration and experiments.
 @NullMarked
 package dev.skein.cli.yaml;
 

@@ -12,6 +12,7 @@ import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.concurrent.TimeUnit;
@@ -92,7 +93,7 @@ final class LocalState {
           ? null
           : ErrorResponses.message(e.getStatus());
     }
-    if (!node.awaitReplica(deadline, () -> state().index() >= index)) {
+    if (!node.awaitReplica(deadline, Duration.ofMillis(10), () -> state().index() >= index)) {
       return "it lags behind the leader";
     }
     provenAt = askedAt;

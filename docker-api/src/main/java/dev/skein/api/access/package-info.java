@@ -9,6 +9,8 @@
 ///    are for admins. The manager that takes the request also checks blobs and registries
 ///    (`ImageRights`), and the owner of an exec.
 ///
+/// `PrincipalResolver` and `AccessGate` are in `api.operation`.
+///
 /// There is one exception: on a local cluster, a manager without a leader admits an admin's session
 /// by its own replica, to the lab alone (`LabSession`).
 @NullMarked

@@ -18,6 +18,7 @@ import io.grpc.Channel;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -47,7 +48,7 @@ public interface LocalNode {
 
   /// Waits until a condition on the [#replica] holds, and returns false if the deadline comes
   /// first.
-  default boolean awaitReplica(Deadline deadline, BooleanSupplier condition)
+  default boolean awaitReplica(Deadline deadline, Duration poll, BooleanSupplier condition)
       throws InterruptedException {
     var changed = new Semaphore(0);
     try (var _ = condition.getAsBoolean() ? null : watchReplica(changed::release)) {
@@ -56,7 +57,7 @@ public interface LocalNode {
           return false;
         }
         // An entry that changes no object advances the index, but wakes no watch.
-        var _ = changed.tryAcquire(10, TimeUnit.MILLISECONDS);
+        var _ = changed.tryAcquire(poll.toMillis(), TimeUnit.MILLISECONDS);
         var _ = changed.drainPermits();
       }
       return true;

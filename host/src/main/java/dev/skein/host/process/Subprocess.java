@@ -11,6 +11,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// Takes a started process to its end: writes its input, collects its output and bounds the wait.
@@ -86,7 +87,8 @@ public final class Subprocess {
       if (!process.waitFor(limit)) {
         return streams.result(-1);
       }
-      streams.done.get();
+      // A child of the process may have inherited the pipes, and keep them open.
+      streams.done.completeOnTimeout(null, limit.toNanos(), TimeUnit.NANOSECONDS).get();
       return streams.result(process.exitValue());
     } catch (ExecutionException e) {
       throw new IOException(e.getMessage(), e);

@@ -13,7 +13,7 @@ public final class DurationRules {
 
   private DurationRules() {}
 
-  /// @throws Rejection if the duration is negative, malformed or longer than [SpecLimits#DURATION]
+  /// Refuses a duration that is negative, malformed or longer than [SpecLimits#DURATION]
   public static void check(String name, Duration duration) throws Rejection {
     if (duration.getSeconds() < 0 || duration.getNanos() < 0) {
       throw invalid("%s cannot be negative", name);

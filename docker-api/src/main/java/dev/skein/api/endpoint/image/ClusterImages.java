@@ -133,7 +133,7 @@ public final class ClusterImages {
   private ClusterState await(Duration patience, Predicate<ClusterState> passes)
       throws InterruptedException {
     var deadline = Deadline.after(patience.toNanos(), TimeUnit.NANOSECONDS);
-    var _ = node.awaitReplica(deadline, () -> passes.test(replica()));
+    var _ = node.awaitReplica(deadline, Duration.ofMillis(100), () -> passes.test(replica()));
     return replica();
   }
 

@@ -1,7 +1,6 @@
 package dev.skein.worker.runtime.process;
 
 import dev.skein.host.process.Programs;
-import dev.skein.host.process.Subprocess;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -52,6 +51,15 @@ record LaunchTools(Path shell, Path setsid, Path env, @Nullable Path setpriv) {
 
   /// The first line that a short command prints, or empty.
   static String firstLine(List<String> command) throws IOException {
-    return Subprocess.of(new ProcessBuilder(command).start()).await().firstLine("");
+    var process =
+        new ProcessBuilder(command)
+            .redirectError(ProcessBuilder.Redirect.DISCARD)
+            .redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
+            .start();
+    // Names of users and their directories are in the locale's encoding.
+    try (var reader = process.inputReader()) {
+      var line = reader.readLine();
+      return line == null ? "" : line;
+    }
   }
 }

@@ -79,10 +79,12 @@ public final class VolumeJobExecutor implements AutoCloseable {
   private synchronized void perform(List<VolumeJobEffect> effects) {
     for (var effect : effects) {
       switch (effect) {
-        case VolumeJobEffect.StartStep(var step, var order) ->
-            threads.put(
-                order.getJob().getId(),
-                Thread.ofPlatform().daemon().name("volume-job").start(() -> run(step, order)));
+        case VolumeJobEffect.StartStep(var step, var order) -> {
+          // INSPECT is a short poll that repeats often. Other steps may block on the disk for long.
+          var thread = step == JobStep.INSPECT ? Thread.ofVirtual() : Thread.ofPlatform().daemon();
+          threads.put(
+              order.getJob().getId(), thread.name("volume-job").start(() -> run(step, order)));
+        }
         case VolumeJobEffect.InterruptStep(var jobId) ->
             Objects.requireNonNull(threads.get(jobId)).interrupt();
         case VolumeJobEffect.SetTimer(var jobId, var timer, var delay) ->

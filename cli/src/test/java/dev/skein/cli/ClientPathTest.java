@@ -149,11 +149,11 @@ class ClientPathTest {
     assertThat(process.exitValue()).isEqualTo(ExitCode.UNREACHABLE);
     assertThat(output)
         .contains("Cannot connect to the Skein daemon at unix:///nowhere/s. Is the daemon running?")
-        .contains("dev.skein.cli.command.node.NodeListing ")
+        .contains("dev.skein.cli.command.node.NodeListCommand ")
         .doesNotContain("java.util.logging.LogManager ")
         .doesNotContain("com.google.gson.Gson ")
         .doesNotContain("com.google.protobuf.DescriptorProtos ")
-        .doesNotContain("dev.skein.cli.command.service.ServiceCreate ");
+        .doesNotContain("dev.skein.cli.command.service.ServiceCreateCommand ");
   }
 
   private static String location(Class<?> type) {

@@ -1,7 +1,7 @@
 package dev.skein.testcluster;
 
 import com.google.gson.JsonObject;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
@@ -84,7 +84,7 @@ public final class TestNode {
 
   /// A client of the daemon's API; the caller closes it.
   public EngineClient client() {
-    return new EngineClient(new Endpoint.Unix(node.socket().toString()), null, ANSWER_SECONDS);
+    return new EngineClient(new DaemonAddress.Unix(node.socket().toString()), null, ANSWER_SECONDS);
   }
 
   /// An object of the API.

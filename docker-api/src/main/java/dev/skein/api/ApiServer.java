@@ -3,19 +3,19 @@ package dev.skein.api;
 import dev.skein.api.access.Authenticator;
 import dev.skein.api.access.SessionLogin;
 import dev.skein.api.access.UserRateLimiter;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.Monitor;
 import dev.skein.api.dashboard.Dashboard;
 import dev.skein.api.endpoint.OperationTable;
 import dev.skein.api.endpoint.system.MonitorEndpoints;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.ApiLimits;
 import dev.skein.api.http.ApiVersion;
+import dev.skein.api.http.ApiWarmUp;
 import dev.skein.api.http.EndpointMatcher;
 import dev.skein.api.http.HttpServer;
-import dev.skein.api.http.WarmUp;
-import dev.skein.api.operation.Access;
 import dev.skein.api.operation.AccessGate;
+import dev.skein.api.operation.AccessLevel;
 import dev.skein.api.operation.PrincipalResolver;
 import io.grpc.Channel;
 import java.io.IOException;
@@ -56,7 +56,7 @@ public final class ApiServer implements AutoCloseable {
       ApiConfig config,
       Channel control,
       LocalNode node,
-      Monitor monitor,
+      DaemonMonitor monitor,
       InstantSource clock,
       RandomGenerator random)
       throws IOException {
@@ -73,7 +73,7 @@ public final class ApiServer implements AutoCloseable {
       http.listenUnix(config.socket());
       tlsAddress = config.tls() == null ? null : http.listenTls(config.tls());
       if (config.metrics() != null) {
-        var checks = new MonitorEndpoints(monitor).operations(Access.OPEN);
+        var checks = new MonitorEndpoints(monitor).operations(AccessLevel.OPEN);
         var routes = new AccessGate(node, monitor, clock).routes(checks);
         monitoring = new HttpServer(ApiLimits.MONITORING, new EndpointMatcher(routes), Map.of());
         monitoring.listenPlain(config.metrics());
@@ -123,7 +123,7 @@ public final class ApiServer implements AutoCloseable {
   /// its own thread once the daemon is up. Failures are only logged.
   public void warmUp() {
     try {
-      WarmUp.ask(socket, WARM_UP_PATHS);
+      ApiWarmUp.ask(socket, WARM_UP_PATHS);
     } catch (IOException e) {
       LOG.debug("the API was not warmed up: {}", e.toString());
     }

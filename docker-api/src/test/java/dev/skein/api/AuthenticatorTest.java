@@ -13,9 +13,9 @@ import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.model.Credential;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Principals;
+import dev.skein.model.TokenCredential;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.CreateTokenRequest;
@@ -81,7 +81,7 @@ final class AuthenticatorTest {
     alice.getSpecBuilder().setName("alice").setRole(UserRole.USER_ROLE_VIEWER);
     commit(
         ChangeSets.create(
-            Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM).build()));
+            Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM).build()));
     commit(ChangeSets.create(Kinds.USER, alice.build()));
     follower.replica = store.state();
   }
@@ -123,7 +123,7 @@ final class AuthenticatorTest {
   @Test
   void aRefusalNamesItsCauseAndNeverTheSecret() throws Exception {
     var token = token();
-    var guessed = Credential.create(token.id(), random);
+    var guessed = TokenCredential.create(token.id(), random);
     assertThat(refusal(token.text().substring(0, 60), ADDRESS)).hasMessageContaining("no token");
     assertThat(refusal(guessed.text(), ADDRESS)).hasMessageContaining("unknown");
     assertThat(
@@ -211,14 +211,14 @@ final class AuthenticatorTest {
   }
 
   /// Ends when its listener is told.
-  private CompletableFuture<End> stream(Credential token) throws InterruptedException {
+  private CompletableFuture<End> stream(TokenCredential token) throws InterruptedException {
     var end = new CompletableFuture<End>();
     var _ = logins.watch(login(token), end::complete);
     return end;
   }
 
-  private Credential token() throws Exception {
-    var credential = Credential.create(new IdSource(random).next(), random);
+  private TokenCredential token() throws Exception {
+    var credential = TokenCredential.create(new IdSource(random).next(), random);
     var request = CreateTokenRequest.newBuilder().setUser("alice").build();
     new TokenAdmission.Create(request, credential, now)
         .decide(store.state())
@@ -227,7 +227,7 @@ final class AuthenticatorTest {
     return credential;
   }
 
-  private Principal login(Credential token) throws InterruptedException {
+  private Principal login(TokenCredential token) throws InterruptedException {
     return logins.authenticate(token.text(), TokenKind.TOKEN_KIND_API, ADDRESS);
   }
 

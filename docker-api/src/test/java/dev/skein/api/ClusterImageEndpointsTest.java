@@ -9,7 +9,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.image.service.ImageRecordsService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
@@ -92,9 +92,9 @@ class ClusterImageEndpointsTest {
     api.node.store = store;
     api.node.blobs = new BlobStore(directory.resolve("own"), 0);
     api.node.becomeManager();
-    var cluster = Cluster.newBuilder().setId("c1").setFeatureLevel(Features.PROGRAM).build();
+    var cluster = Cluster.newBuilder().setId("c1").setFeatureLevel(FeatureLevels.PROGRAM).build();
     store.commit(ChangeSets.of(Instant.EPOCH, ChangeSets.create(cluster)));
-    addNode(store, FakeNode.ID, "m1", Features.PROGRAM);
+    addNode(store, FakeNode.ID, "m1", FeatureLevels.PROGRAM);
     client = api.connect();
   }
 
@@ -217,7 +217,7 @@ class ClusterImageEndpointsTest {
     assertThat(missing("layer")).doesNotContain("sha256");
     var second = manifest("arm64", layer);
     upload(second);
-    addNode(store, "w1", "w1", Features.PROGRAM);
+    addNode(store, "w1", "w1", FeatureLevels.PROGRAM);
     try (var watch = store.watch()) {
       client.sendRequest("POST", "/skein/v1/images", "{\"Digest\":\"" + digest(second) + "\"}");
       var recorded = watch.take().after().objects(Kinds.IMAGE).get(digest(second));

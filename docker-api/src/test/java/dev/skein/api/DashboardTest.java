@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
-import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.access.token.TokenService;
@@ -216,7 +216,7 @@ class DashboardTest {
     var admin = logIn(link);
     leader.shutdownNow();
     assertThat(greet(admin).closed.get()).startsWith("1013 ");
-    monitor.readiness = List.of(new Monitor.Check("raft", "no leader"));
+    monitor.readiness = List.of(new DaemonMonitor.Check("raft", "no leader"));
     assertThat(greet(admin).closed.get()).startsWith("1013 no leader");
 
     monitor.pulse = LabPulse.newBuilder().setLocalCluster(true).build();

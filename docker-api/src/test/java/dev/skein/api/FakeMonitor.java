@@ -1,6 +1,6 @@
 package dev.skein.api;
 
-import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /// A daemon that measures nothing, and keeps its audit log in memory.
-final class FakeMonitor implements Monitor {
+final class FakeMonitor implements DaemonMonitor {
   final List<AuditRecord> records = new CopyOnWriteArrayList<>();
-  volatile List<Monitor.Check> readiness = List.of();
+  volatile List<DaemonMonitor.Check> readiness = List.of();
   volatile LabPulse pulse = LabPulse.getDefaultInstance();
 
   @Override
@@ -40,12 +40,12 @@ final class FakeMonitor implements Monitor {
   }
 
   @Override
-  public List<Monitor.Check> liveness() {
+  public List<DaemonMonitor.Check> liveness() {
     return List.of();
   }
 
   @Override
-  public List<Monitor.Check> readiness() {
+  public List<DaemonMonitor.Check> readiness() {
     return readiness;
   }
 }

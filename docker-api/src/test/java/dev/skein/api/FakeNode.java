@@ -1,7 +1,7 @@
 package dev.skein.api;
 
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.NodeSupport;
+import dev.skein.api.backend.NodeDiagnostics;
 import dev.skein.api.http.ApiException;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.NodeImages;
@@ -20,7 +20,7 @@ import dev.skein.proto.v1.RemoteManager;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.UserRole;
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Watch;
@@ -103,8 +103,8 @@ final class FakeNode implements LocalNode {
   }
 
   @Override
-  public NodeSupport support() {
-    return new NodeSupport() {
+  public NodeDiagnostics support() {
+    return new NodeDiagnostics() {
       @Override
       public Diagnosis diagnose() {
         var all = Diagnosis.newBuilder();
@@ -196,12 +196,12 @@ final class FakeNode implements LocalNode {
   public void awaitUnlockKey(String key) {}
 
   @Override
-  public String restore(RestoreRequest request, Backup backup) {
+  public String restore(RestoreRequest request, ClusterBackup backup) {
     throw new UnsupportedOperationException();
   }
 
   @Override
-  public String backUp(Backup backup, String repository, Consumer<String> progress)
+  public String backUp(ClusterBackup backup, String repository, Consumer<String> progress)
       throws IOException {
     throw new IOException("this node has no repository");
   }

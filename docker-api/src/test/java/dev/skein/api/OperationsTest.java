@@ -7,7 +7,7 @@ import com.google.gson.JsonObject;
 import com.networknt.schema.InputFormat;
 import com.networknt.schema.SchemaLocation;
 import com.networknt.schema.SpecificationVersion;
-import dev.skein.api.operation.Access;
+import dev.skein.api.operation.AccessLevel;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.proto.v1.AuditRecord;
@@ -180,7 +180,7 @@ class OperationsTest {
 
   @Test
   void anOperationOfSkeinsOwnCannotTellClientsApart() {
-    var declared = Operation.operation("GET /skein/v1/things", "thing.list", Access.VIEW);
+    var declared = Operation.operation("GET /skein/v1/things", "thing.list", AccessLevel.VIEW);
     assertThatThrownBy(() -> declared.forDocker(Quirk.KEEPS_OWN_FIELDS))
         .hasMessage("/skein/v1/things must treat all clients alike");
   }

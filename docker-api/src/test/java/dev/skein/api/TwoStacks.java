@@ -16,7 +16,7 @@ import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.capacity.usage.UsageService;
 import dev.skein.manager.capacity.usage.UsageStore;
 import dev.skein.manager.control.ControlService;
-import dev.skein.manager.dashboard.ViewsService;
+import dev.skein.manager.dashboard.DashboardService;
 import dev.skein.manager.image.service.ImageRecordsService;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.plan.loop.ControlLoop;
@@ -31,7 +31,7 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.service.ClusterVolumeService;
 import dev.skein.manager.volume.service.CopyNodeSelector;
 import dev.skein.manager.volume.session.VolumeQueries;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Networks;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Cluster;
@@ -156,7 +156,7 @@ final class TwoStacks implements AutoCloseable {
             Thread::startVirtualThread),
         execs,
         new ClusterVolumeService(store, mutations, questions, Map::of, ids, clock),
-        new ViewsService(store, List::of, events, stats, clock),
+        new DashboardService(store, List::of, events, stats, clock),
         new UsageService(store, usage, clock),
         new CapacityService(store, usage, questions, mutations, ids, clock),
         new ImageRecordsService(store, mutations, clock),
@@ -168,7 +168,7 @@ final class TwoStacks implements AutoCloseable {
     for (var name : List.of("container", Networks.OVERLAY_CAPABILITY)) {
       node.getDescriptionBuilder().addCapabilitiesBuilder().setName(name).setAvailable(true);
     }
-    node.getDescriptionBuilder().setFeatureLevel(Features.PROGRAM);
+    node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
     node.getSpecBuilder()
         .setRole(NodeRole.NODE_ROLE_MANAGER)
         .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE);

@@ -1,7 +1,7 @@
 package dev.skein.manager;
 
 import dev.skein.manager.member.ca.JoinToken;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
@@ -30,7 +30,7 @@ public final class Bootstrap {
         settings.toBuilder()
             .setSpec(settings.getSpec().toBuilder().setName(NAME))
             .setRootCa(root)
-            .setFeatureLevel(Features.PROGRAM)
+            .setFeatureLevel(FeatureLevels.PROGRAM)
             .setJoinTokens(JoinToken.createBoth(root, random));
     return ChangeSets.of(now, ChangeSets.create(cluster.build()), ChangeSets.create(first));
   }

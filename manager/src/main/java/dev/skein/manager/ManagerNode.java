@@ -12,7 +12,7 @@ import dev.skein.manager.capacity.report.CapacityService;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.capacity.usage.UsageCollector;
 import dev.skein.manager.control.ControlService;
-import dev.skein.manager.dashboard.ViewsService;
+import dev.skein.manager.dashboard.DashboardService;
 import dev.skein.manager.image.service.ImageRecordsService;
 import dev.skein.manager.image.transfer.TransferService;
 import dev.skein.manager.leader.LeaderRoutine;
@@ -28,8 +28,8 @@ import dev.skein.manager.plan.loop.LoopMetrics;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.query.EventLog;
-import dev.skein.manager.query.support.CheckupService;
-import dev.skein.manager.query.support.ReportBroker;
+import dev.skein.manager.query.support.DoctorReportBroker;
+import dev.skein.manager.query.support.NodeCheckService;
 import dev.skein.manager.route.acme.AcmeReconciler;
 import dev.skein.manager.route.certificate.CertificateReconciler;
 import dev.skein.manager.rpc.CallThreads;
@@ -50,7 +50,7 @@ import dev.skein.manager.volume.service.ClusterVolumeService;
 import dev.skein.manager.volume.service.CopyNodeSelector;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.Proxies;
+import dev.skein.model.OutboundProxies;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.ReportRequest;
@@ -118,7 +118,7 @@ public final class ManagerNode implements AutoCloseable {
   private final ManagerChannels channels;
   private final LeaderChannel leader;
   private final EventLog events;
-  private final ViewsService views;
+  private final DashboardService views;
   private final DispatcherService dispatcher;
   private final LoopMetrics planning;
   private final CallAudit callAudit;
@@ -188,13 +188,16 @@ public final class ManagerNode implements AutoCloseable {
             new TokenSweeper(store, config.clock()),
             new CertificateReconciler(store, config.clock(), config.random()),
             new AcmeReconciler(
-                store, dispatcher::awaitRouting, new Proxies(System.getenv()), config.clock()),
+                store,
+                dispatcher::awaitRouting,
+                new OutboundProxies(System.getenv()),
+                config.clock()),
             new BackupScheduler(store, config.nodeId(), backups, config.clock(), config.random()),
             new RepositoryChecker(store, questions, config.nodeId(), config.clock()),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
-    var reports = new ReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);
+    var reports = new DoctorReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);
     var images = new ImageRecordsService(store, mutations, config.clock());
-    views = new ViewsService(store, raft::peers, events, stats, config.clock());
+    views = new DashboardService(store, raft::peers, events, stats, config.clock());
     this.services =
         List.of(
             images,
@@ -205,7 +208,7 @@ public final class ManagerNode implements AutoCloseable {
                 store, mutations, questions, config.nodeId(), ids, config.clock()),
             new ClusterVolumeService(
                 store, mutations, questions, dispatcher::volumeProgress, ids, config.clock()),
-            new CheckupService(raft, reports, config.clock()),
+            new NodeCheckService(raft, reports, config.clock()),
             new CertificateAuthorityService(
                 store, raft::isLeader, leader, config.clock(), config.random()),
             upgrades,

@@ -2,7 +2,7 @@ package dev.skein.manager;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Node;
@@ -26,7 +26,7 @@ class BootstrapTest {
 
   private static RoutingConfig recovered(String directory, boolean agreed) {
     var store = new InMemoryStore();
-    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM);
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
     cluster.setSpec(spec(FIRST, true, "10.0.0.1"));
     store.commit(ChangeSets.of(Instant.EPOCH, ChangeSets.create(cluster.build())));
     var given = spec(directory, agreed, "10.0.0.2");

@@ -8,13 +8,13 @@ import dev.skein.model.DurableFile;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.directory.DaemonLock;
 import dev.skein.node.member.LocalWorkers;
-import dev.skein.node.member.SwitchedChannel;
+import dev.skein.node.member.ManagerOnlyChannel;
 import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.OpenFiles;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.NodeRecord;
-import dev.skein.worker.UnattendedTasks;
+import dev.skein.worker.TasksWithoutAgent;
 import java.io.IOException;
 import java.security.SecureRandom;
 import org.slf4j.Logger;
@@ -46,7 +46,7 @@ public final class Daemon implements AutoCloseable {
     lock = DaemonLock.take(files.lock());
     try {
       var workers = new LocalWorkers(options, files, openFiles, version);
-      var control = new SwitchedChannel();
+      var control = new ManagerOnlyChannel();
       node = new NodeLifecycle(options, version, files, workers, control, audit, random, die);
       var config =
           ApiConfig.of(options.socket(), options.dataRoot(), version)
@@ -103,7 +103,7 @@ public final class Daemon implements AutoCloseable {
       node.close();
     }
     var id = files.keptDaemonId().or(() -> record.map(NodeRecord::getNodeId));
-    return id.isEmpty() || UnattendedTasks.stop(files.worker(), id.get(), SystemClock.STEADY);
+    return id.isEmpty() || TasksWithoutAgent.stop(files.worker(), id.get(), SystemClock.STEADY);
   }
 
   /// Stops serving. Tasks keep running; the next daemon takes them over.

@@ -8,12 +8,12 @@ import dev.skein.node.address.AddressWatch;
 import dev.skein.node.api.ApiPort;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.directory.RecoveryAdvice;
-import dev.skein.node.identity.Identity;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.node.member.LocalWorkers;
-import dev.skein.node.member.Member;
+import dev.skein.node.member.ManagerOnlyChannel;
 import dev.skein.node.member.StandaloneMode;
 import dev.skein.node.member.SurvivingNodes;
-import dev.skein.node.member.SwitchedChannel;
+import dev.skein.node.member.SwarmMember;
 import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.support.Doctor;
@@ -49,17 +49,17 @@ final class NodeLifecycle implements AutoCloseable {
   private final DaemonOptions options;
   private final DaemonFiles files;
   private final LocalWorkers workers;
-  private final SwitchedChannel control;
+  private final ManagerOnlyChannel control;
   private final AuditLog audit;
   private final SecureRandom random;
   private final Runnable die;
   private final NodeMonitor monitor;
   private final StandaloneMode standalone;
-  private final NodeRequests requests;
+  private final LocalNodeApi requests;
   private final LifecycleThread thread = new LifecycleThread();
   private final ApiPort apiPort;
   private volatile @Nullable ApiServer api;
-  private volatile @Nullable Member member;
+  private volatile @Nullable SwarmMember member;
   private volatile LocalNodeState state = LocalNodeState.LOCAL_NODE_STATE_INACTIVE;
   private volatile String error = "";
   // Whether a retry of #follow is scheduled. Lifecycle thread only.
@@ -70,7 +70,7 @@ final class NodeLifecycle implements AutoCloseable {
       String version,
       DaemonFiles files,
       LocalWorkers workers,
-      SwitchedChannel control,
+      ManagerOnlyChannel control,
       FileAuditLog audit,
       SecureRandom random,
       Runnable die) {
@@ -85,7 +85,7 @@ final class NodeLifecycle implements AutoCloseable {
     // The delay lets the answer to a change of the port leave through the former port.
     apiPort =
         new ApiPort(options.hostname(), () -> thread.later(RETRY.dividedBy(5), this::followApi));
-    requests = new NodeRequests(this, thread, files, workers);
+    requests = new LocalNodeApi(this, thread, files, workers);
     monitor = new NodeMonitor(this, audit, options, version);
     Thread.ofVirtual()
         .name("address-watch")
@@ -158,7 +158,7 @@ final class NodeLifecycle implements AutoCloseable {
     }
   }
 
-  private Member restored(NodeRecord record) throws IOException {
+  private SwarmMember restored(NodeRecord record) throws IOException {
     var identity =
         files
             .identityStore()
@@ -197,7 +197,7 @@ final class NodeLifecycle implements AutoCloseable {
     return restored;
   }
 
-  private Member withWhatIsLeft() throws IOException {
+  private SwarmMember withWhatIsLeft() throws IOException {
     try {
       return founder().foundAgain(InitRequest.getDefaultInstance(), () -> {});
     } catch (IOException | RuntimeException e) {
@@ -226,7 +226,7 @@ final class NodeLifecycle implements AutoCloseable {
   }
 
   /// Null outside a swarm, and while locked.
-  @Nullable Member member() {
+  @Nullable SwarmMember member() {
     return member;
   }
 
@@ -239,8 +239,8 @@ final class NodeLifecycle implements AutoCloseable {
   }
 
   /// Makes this node the only manager of its swarm.
-  Member foundAgain(InitRequest request) throws Exception {
-    Member founded;
+  SwarmMember foundAgain(InitRequest request) throws Exception {
+    SwarmMember founded;
     try {
       founded = founder().foundAgain(request, this::deactivate);
     } catch (Exception e) {
@@ -328,7 +328,7 @@ final class NodeLifecycle implements AutoCloseable {
     LOG.info("this node has moved to {}", String.join(" and ", AddressCheck.addresses(moved)));
   }
 
-  private final class Events implements Member.Owner {
+  private final class Events implements SwarmMember.Owner {
     @Override
     public AuditLog audit() {
       return audit;
@@ -357,13 +357,13 @@ final class NodeLifecycle implements AutoCloseable {
     }
   }
 
-  private Member newMember(NodeRecord record, Identity identity) {
-    return new Member(files, record, identity, new Events(), control, workers, random);
+  private SwarmMember newMember(NodeRecord record, NodeIdentity identity) {
+    return new SwarmMember(files, record, identity, new Events(), control, workers, random);
   }
 
   /// Activates a member that was made just now. If this machine can't run a worker, nothing of the
   /// member is kept: its manager would hold the ports that the next attempt needs.
-  void activateNew(Member made, Runnable withdraw) throws IOException {
+  void activateNew(SwarmMember made, Runnable withdraw) throws IOException {
     try {
       standalone.handOver();
       activate(made);
@@ -376,7 +376,7 @@ final class NodeLifecycle implements AutoCloseable {
     }
   }
 
-  private void activate(Member started) throws IOException {
+  private void activate(SwarmMember started) throws IOException {
     started.start();
     member = started;
     state = LocalNodeState.LOCAL_NODE_STATE_ACTIVE;

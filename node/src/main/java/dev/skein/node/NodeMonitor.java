@@ -2,14 +2,14 @@ package dev.skein.node;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.endpoint.dashboard.LabEndpoints;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.member.RaftMetrics;
-import dev.skein.node.member.Member;
+import dev.skein.node.member.SwarmMember;
 import dev.skein.node.monitor.FileAuditLog;
+import dev.skein.node.monitor.MetricsScrape;
 import dev.skein.node.monitor.ProcessMetrics;
-import dev.skein.node.monitor.Scrape;
 import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.OpenFiles;
 import dev.skein.node.process.SystemClock;
@@ -29,7 +29,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /// This daemon's metrics, health checks and audit log, in or out of a swarm. Thread-safe.
-final class NodeMonitor implements Monitor {
+final class NodeMonitor implements DaemonMonitor {
   /// An agent that takes longer for one turn counts as stuck.
   private static final Duration TURN_MAX = Duration.ofMinutes(1);
 
@@ -88,7 +88,7 @@ final class NodeMonitor implements Monitor {
   /// One scrape at a time, so that many clients can't take all processors.
   @Override
   public synchronized String metrics() throws IOException {
-    var metrics = new Scrape();
+    var metrics = new MetricsScrape();
     var info = node.info();
     metrics.gauge(
         "skein_node_info",
@@ -122,7 +122,7 @@ final class NodeMonitor implements Monitor {
     return metrics.text();
   }
 
-  private static void report(Scrape metrics, Member member) {
+  private static void report(MetricsScrape metrics, SwarmMember member) {
     var identity = member.identity();
     certificate(metrics, "node", identity.certificate());
     certificate(metrics, "root", identity.root());
@@ -136,7 +136,7 @@ final class NodeMonitor implements Monitor {
     }
   }
 
-  private static void certificate(Scrape metrics, String name, X509Certificate certificate) {
+  private static void certificate(MetricsScrape metrics, String name, X509Certificate certificate) {
     String[] labels = {"certificate", name};
     metrics.gauge(
         "skein_certificate_start_timestamp_seconds",
@@ -151,7 +151,7 @@ final class NodeMonitor implements Monitor {
   }
 
   @Override
-  public List<Monitor.Check> liveness() {
+  public List<DaemonMonitor.Check> liveness() {
     var member = node.member();
     var worker = member == null ? null : member.worker();
     return List.of(
@@ -162,7 +162,7 @@ final class NodeMonitor implements Monitor {
   }
 
   @Override
-  public List<Monitor.Check> readiness() {
+  public List<DaemonMonitor.Check> readiness() {
     var member = node.member();
     var worker = member == null ? null : member.worker();
     var manager = member == null ? null : member.manager().running();
@@ -176,7 +176,7 @@ final class NodeMonitor implements Monitor {
                 ? "this manager is locked: run \"skein swarm unlock\""
                 : "this node is not part of a swarm"));
     checks.add(
-        new Monitor.Check(
+        new DaemonMonitor.Check(
             "certificate",
             member == null ? "this node has no certificate in use" : member.certificateTrouble()));
     checks.add(
@@ -189,7 +189,7 @@ final class NodeMonitor implements Monitor {
             "session",
             worker != null && worker.isConnected(),
             "this node has no session with a leader"));
-    checks.add(new Monitor.Check("raft", manager == null ? null : raftProblem(manager)));
+    checks.add(new DaemonMonitor.Check("raft", manager == null ? null : raftProblem(manager)));
     return checks;
   }
 
@@ -215,7 +215,7 @@ final class NodeMonitor implements Monitor {
     return manager.isAdmitted() ? null : "this manager is still loading the swarm's state";
   }
 
-  private static Monitor.Check check(String name, boolean passes, String otherwise) {
-    return new Monitor.Check(name, passes ? null : otherwise);
+  private static DaemonMonitor.Check check(String name, boolean passes, String otherwise) {
+    return new DaemonMonitor.Check(name, passes ? null : otherwise);
   }
 }

@@ -59,8 +59,8 @@ public final class HostTaskNetwork implements TaskNetwork {
   }
 
   @Override
-  public Attachment attach(AttachRequest request) throws NetworkRejection {
-    return new Attachment(
+  public TaskAddressAndPorts attach(AttachRequest request) throws NetworkRejection {
+    return new TaskAddressAndPorts(
         everyAddress && request.ports().stream().anyMatch(HostTaskNetwork::isHost)
             ? EVERY_ADDRESS
             : address.getHostAddress(),
@@ -81,7 +81,7 @@ public final class HostTaskNetwork implements TaskNetwork {
     var taken = taken();
     var given = new LinkedHashMap<String, PortConfig>();
     for (var port : ports) {
-      if (port.getProtocol() == Protocol.PROTOCOL_SCTP && !Sctp.isAvailable()) {
+      if (port.getProtocol() == Protocol.PROTOCOL_SCTP && !SctpSupport.isAvailable()) {
         throw new NetworkRejection(
             "cannot publish port " + name(port, port.getTargetPort()) + ": " + Ports.NO_SCTP);
       }
@@ -227,7 +227,7 @@ public final class HostTaskNetwork implements TaskNetwork {
 
   private static void bind(Protocol protocol, InetSocketAddress at) throws IOException {
     if (protocol == Protocol.PROTOCOL_SCTP) {
-      Sctp.requireFree(at.getPort());
+      SctpSupport.requireFree(at.getPort());
     } else if (protocol == Protocol.PROTOCOL_UDP) {
       new DatagramSocket(at).close();
     } else {

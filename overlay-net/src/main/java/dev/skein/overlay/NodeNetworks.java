@@ -4,12 +4,12 @@ import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.table.NetworkTable;
-import dev.skein.overlay.wiring.Fabric;
 import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.MigrationNetwork;
 import dev.skein.overlay.wiring.NetworkDoctor;
-import dev.skein.overlay.wiring.PeerWatch;
-import dev.skein.overlay.wiring.Sandbox;
+import dev.skein.overlay.wiring.NetworkSandbox;
+import dev.skein.overlay.wiring.NodeNetworkFabric;
+import dev.skein.overlay.wiring.PeerLiveness;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Guest.Stage;
@@ -51,9 +51,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final HostTaskNetwork hostPorts;
   private final LongSupplier nanoTime;
   private final KernelSupport support;
-  private final Fabric fabric;
+  private final NodeNetworkFabric fabric;
   private final MigrationNetwork migrations;
-  private final PeerWatch watch;
+  private final PeerLiveness watch;
   private final Thread keeper;
   private final Object reconnecting = new Object();
   private final Semaphore work = new Semaphore(0);
@@ -81,9 +81,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     this.hostPorts = hostPorts;
     this.nanoTime = nanoTime;
     support = KernelSupport.of(node, wireGuard);
-    fabric = new Fabric(node, support.wireGuard(), () -> served);
+    fabric = new NodeNetworkFabric(node, support.wireGuard(), () -> served);
     migrations = new MigrationNetwork(node, fabric);
-    watch = new PeerWatch(node.nodeId(), fabric, () -> table, this::avoid);
+    watch = new PeerLiveness(node.nodeId(), fabric, () -> table, this::avoid);
     if (Files.isReadable(node.directory())) {
       table = fabric.recover();
       served = table;
@@ -104,7 +104,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   public static void purge(String nodeId) throws IOException {
     var node = Underlay.of(nodeId);
     if (Files.exists(node.directory())) {
-      var left = new Fabric(node, "", () -> NetworkTable.EMPTY);
+      var left = new NodeNetworkFabric(node, "", () -> NetworkTable.EMPTY);
       left.recover();
       left.remove();
     }
@@ -138,7 +138,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   /// Adds the capabilities, the data address and the WireGuard key.
   public void describe(NodeDescription.Builder description) {
     description.addAllCapabilities(support.capabilities()).setWireguardKey(fabric.publicKey());
-    Sctp.describe(description);
+    SctpSupport.describe(description);
     if (!node.dataAddress().equals(node.address())) {
       description.setDataPathAddr(node.dataAddress().getHostAddress());
     }
@@ -150,7 +150,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   }
 
   @Override
-  public Attachment attach(AttachRequest request) throws NetworkRejection {
+  public TaskAddressAndPorts attach(AttachRequest request) throws NetworkRejection {
     if (request.mode() == Mode.HOST) {
       if (request.guest() != null) {
         throw new NetworkRejection("a virtual machine can't join the network \"host\"");
@@ -190,8 +190,8 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   /// touched.
   ///
   /// @throws NetworkRejection if it has no namespace of its own, or can't join one of them
-  public Attachment reconnect(String id, List<NetworkAttachment> networks, List<Link> bridges)
-      throws NetworkRejection {
+  public TaskAddressAndPorts reconnect(
+      String id, List<NetworkAttachment> networks, List<Link> bridges) throws NetworkRejection {
     synchronized (reconnecting) {
       var sandbox =
           fabric
@@ -202,7 +202,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
   }
 
-  private Attachment build(
+  private TaskAddressAndPorts build(
       String id, SandboxRecord before, List<NetworkAttachment> networks, List<Link> bridges)
       throws NetworkRejection {
     try {
@@ -253,14 +253,14 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
   }
 
-  private static Attachment attachment(Sandbox sandbox) {
+  private static TaskAddressAndPorts attachment(NetworkSandbox sandbox) {
     var record = sandbox.record();
     var uplink = sandbox.uplinkAddress();
     var overlays =
         record.getLinksList().stream()
             .flatMap(link -> link.getAddressesList().stream())
             .map(Networks::bare);
-    return new Attachment(
+    return new TaskAddressAndPorts(
         "0.0.0.0",
         record.getPortsList().stream()
             .map(port -> port.toBuilder().setTaskAddr(uplink.orElse("")).build())
@@ -271,7 +271,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   }
 
   @Override
-  public Optional<Attachment> ownNetwork(String taskId) {
+  public Optional<TaskAddressAndPorts> ownNetwork(String taskId) {
     return fabric.sandbox(taskId).map(NodeNetworks::attachment);
   }
 
@@ -286,7 +286,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   @Override
   public void adopt(String taskId, List<PortConfig> ports) {
     unclaimed.remove(taskId);
-    hostPorts.adopt(taskId, ownNetwork(taskId).map(Attachment::ports).orElse(ports));
+    hostPorts.adopt(taskId, ownNetwork(taskId).map(TaskAddressAndPorts::ports).orElse(ports));
   }
 
   @Override

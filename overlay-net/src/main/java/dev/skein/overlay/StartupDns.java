@@ -1,7 +1,7 @@
 package dev.skein.overlay;
 
 import dev.skein.overlay.table.NetworkTable;
-import dev.skein.overlay.wiring.Fabric;
+import dev.skein.overlay.wiring.NodeNetworkFabric;
 import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,14 +12,14 @@ import org.jspecify.annotations.Nullable;
 /// [NodeNetworks#serveNames]. Thread-safe.
 public final class StartupDns implements AutoCloseable {
 
-  private @Nullable Fabric left;
+  private @Nullable NodeNetworkFabric left;
   private volatile NetworkTable table = NetworkTable.EMPTY;
 
   /// Starts to answer, if the node has tasks with namespaces. Does nothing if it answers already.
   public synchronized void serve(String nodeId) throws IOException {
     var node = Underlay.of(nodeId);
     if (left == null && Files.isReadable(node.directory())) {
-      var found = new Fabric(node, "", () -> table);
+      var found = new NodeNetworkFabric(node, "", () -> table);
       left = found;
       table = found.recover();
       found.serveNames();

@@ -15,7 +15,7 @@ public interface TaskNetwork {
   ///
   /// @throws NetworkRejection when a required port is taken or the node can't make the network; the
   ///     task then holds nothing
-  Attachment attach(AttachRequest request) throws NetworkRejection;
+  TaskAddressAndPorts attach(AttachRequest request) throws NetworkRejection;
 
   /// Releases what an ended task holds; does nothing for an unknown task.
   void detach(String taskId);
@@ -24,7 +24,7 @@ public interface TaskNetwork {
   void adopt(String taskId, List<PortConfig> ports);
 
   /// The attachment of a task that has a namespace of its own.
-  default Optional<Attachment> ownNetwork(String taskId) {
+  default Optional<TaskAddressAndPorts> ownNetwork(String taskId) {
     return Optional.empty();
   }
 

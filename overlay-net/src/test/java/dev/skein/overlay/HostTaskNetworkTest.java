@@ -44,19 +44,19 @@ class HostTaskNetworkTest {
         .build();
   }
 
-  private static Attachment attach(HostTaskNetwork to, String id, List<PortConfig> ports)
+  private static TaskAddressAndPorts attach(HostTaskNetwork to, String id, List<PortConfig> ports)
       throws NetworkRejection {
     return attach(to, id, ports, false);
   }
 
-  private static Attachment attach(
+  private static TaskAddressAndPorts attach(
       HostTaskNetwork to, String id, List<PortConfig> ports, boolean keepTargets)
       throws NetworkRejection {
     return to.attach(
         new AttachRequest(id, AttachRequest.Mode.HOST, List.of(), ports, keepTargets, List.of()));
   }
 
-  private static int portOf(Attachment attachment) {
+  private static int portOf(TaskAddressAndPorts attachment) {
     return attachment.ports().getFirst().getPublishedPort();
   }
 

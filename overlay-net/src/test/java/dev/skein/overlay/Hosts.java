@@ -260,12 +260,13 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
       return serve(attach(id, Mode.OVERLAY, List.of(allocate(id, network, addresses))), id);
     }
 
-    Attachment attach(String id, Mode mode, List<NetworkAttachment> joined, PortConfig... ports)
+    TaskAddressAndPorts attach(
+        String id, Mode mode, List<NetworkAttachment> joined, PortConfig... ports)
         throws IOException {
       return attach(new AttachRequest(id, mode, joined, List.of(ports), false, List.of()));
     }
 
-    Attachment attach(AttachRequest request) throws IOException {
+    TaskAddressAndPorts attach(AttachRequest request) throws IOException {
       tasks.add(request.id());
       return networks.attach(request);
     }
@@ -276,7 +277,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
     }
   }
 
-  Namespace serve(Attachment attachment, String name) throws IOException {
+  Namespace serve(TaskAddressAndPorts attachment, String name) throws IOException {
     return serve(new Namespace(Objects.requireNonNull(attachment.namespace())), name);
   }
 

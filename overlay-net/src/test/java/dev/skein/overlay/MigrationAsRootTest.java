@@ -168,7 +168,8 @@ final class MigrationAsRootTest {
     hosts.publish();
   }
 
-  private void switchOver(Host from, Host to, Attachment arrived, String job) throws IOException {
+  private void switchOver(Host from, Host to, TaskAddressAndPorts arrived, String job)
+      throws IOException {
     guest.pause();
     var flows = from.networks.exportFlows("vm.1");
     to.networks.importFlows("vm.1", flows);

@@ -29,7 +29,7 @@ final class ReturnPathAsRootTest {
 
   @RegisterExtension final Hosts hosts = new Hosts();
   private Hosts.Host host;
-  private Attachment web;
+  private TaskAddressAndPorts web;
   private Namespace task;
 
   @BeforeEach

@@ -17,7 +17,7 @@ final class StandIn {
   private final List<Process> cables = new ArrayList<>();
 
   /// Sets up the cards `eth0`, `eth1`, … as cloud-init would, and serves as `vm`.
-  StandIn(Hosts hosts, Attachment task) throws IOException {
+  StandIn(Hosts hosts, TaskAddressAndPorts task) throws IOException {
     inside = hosts.serve(hosts.namespace("guest"), "vm");
     hosts.closeLater(this::pause);
     inside.sysctl("net.ipv6.conf.default.accept_dad", "0");
@@ -42,7 +42,7 @@ final class StandIn {
         .forGuest(Guest.newBuilder().setHostname("erp").addSearchDomains("example.org").build());
   }
 
-  void resume(Attachment task) throws IOException {
+  void resume(TaskAddressAndPorts task) throws IOException {
     var router = new Namespace(Objects.requireNonNull(task.namespace()));
     for (var i = 0; i < task.cards().size(); i++) {
       var card = task.cards().get(i);

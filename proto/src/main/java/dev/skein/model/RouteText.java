@@ -137,7 +137,7 @@ public final class RouteText {
     }
     var known = new ArrayList<>(SETTINGS);
     known.addAll(SWITCHES);
-    var nearest = Suggestion.nearest(key, known);
+    var nearest = TypoSuggestion.nearest(key, known);
     return new IllegalArgumentException(
         "unknown option '%s': %s"
             .formatted(

@@ -17,7 +17,7 @@ import dev.skein.proto.v1.Version;
 import java.time.Instant;
 import java.util.List;
 
-/// Builds changes and change sets, and enforces [Limits].
+/// Builds changes and change sets, and enforces [StateLimits].
 public final class ChangeSets {
   private ChangeSets() {}
 
@@ -129,22 +129,22 @@ public final class ChangeSets {
   /// The largest serialized size, in bytes, at which the log takes this change.
   public static int bytesMax(Change change) {
     var kind = Kinds.of(change.hasCreate() ? change.getCreate() : change.getUpdate());
-    return kind == null ? Limits.BYTES_PER_OBJECT : kind.bytes();
+    return kind == null ? StateLimits.BYTES_PER_OBJECT : kind.bytes();
   }
 
   /// Checks a change set before it is proposed.
   ///
   /// @throws StoreException.TooLargeException when the set exceeds a limit
   public static void requireWithinLimits(ChangeSet set) {
-    if (set.getChangesCount() > Limits.CHANGES_PER_SET) {
+    if (set.getChangesCount() > StateLimits.CHANGES_PER_SET) {
       throw new StoreException.TooLargeException(
           "a change set of %d changes exceeds the limit of %d: split it"
-              .formatted(set.getChangesCount(), Limits.CHANGES_PER_SET));
+              .formatted(set.getChangesCount(), StateLimits.CHANGES_PER_SET));
     }
-    if (set.getSerializedSize() > Limits.BYTES_PER_SET) {
+    if (set.getSerializedSize() > StateLimits.BYTES_PER_SET) {
       throw new StoreException.TooLargeException(
           "a change set of %d bytes exceeds the limit of %d: split it"
-              .formatted(set.getSerializedSize(), Limits.BYTES_PER_SET));
+              .formatted(set.getSerializedSize(), StateLimits.BYTES_PER_SET));
     }
     for (var change : set.getChangesList()) {
       var limit = bytesMax(change);

@@ -98,8 +98,8 @@ public final class ClusterState {
     return objects(Kinds.TASK);
   }
 
-  /// The ids of the objects that hold [Claims], by claim. The same instance in every later state
-  /// until one changes.
+  /// The ids of the objects that hold [UniqueClaims], by claim. The same instance in every later
+  /// state until one changes.
   public PersistentMap<String> claims() {
     return claims;
   }

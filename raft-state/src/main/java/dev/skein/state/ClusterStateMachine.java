@@ -1,7 +1,7 @@
 package dev.skein.state;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import java.io.IOException;
 import java.io.InputStream;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /// The cluster's state as Raft replicates it: a record is a [ChangeSet], its result an
 /// [ChangeOutcome]. Raft's thread applies; everything else may be called from any thread.
 public final class ClusterStateMachine implements ReplicatedStateMachine {
-  private final CommitFeed feed = new CommitFeed(ClusterState.empty(), Limits.WATCH_QUEUE);
+  private final CommitFeed feed = new CommitFeed(ClusterState.empty(), StateLimits.WATCH_QUEUE);
 
   /// The latest state applied here.
   public ClusterState state() {
@@ -30,7 +30,7 @@ public final class ClusterStateMachine implements ReplicatedStateMachine {
       sets.add(parsed(index, bytes));
     }
     var applied = feed.state().apply(index, sets);
-    requireNone(Features.objection(applied.state().cluster()));
+    requireNone(FeatureLevels.objection(applied.state().cluster()));
     feed.publish(applied);
     return applied.outcomes();
   }
@@ -38,7 +38,7 @@ public final class ClusterStateMachine implements ReplicatedStateMachine {
   private static ChangeSet parsed(long index, byte[] bytes) {
     try {
       var set = ChangeSet.parseFrom(bytes);
-      requireNone(Features.objection(set.getFeatureLevel(), set));
+      requireNone(FeatureLevels.objection(set.getFeatureLevel(), set));
       return set;
     } catch (InvalidProtocolBufferException malformed) {
       // Skipping the entry would make this manager's state differ from the others'.

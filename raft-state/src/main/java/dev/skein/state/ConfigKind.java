@@ -13,7 +13,7 @@ final class ConfigKind extends Kind<Config> {
   ConfigKind(int number) {
     super(
         Config.getDefaultInstance(),
-        Limits.CONFIGS,
+        StateLimits.CONFIGS,
         Object.getDescriptor().findFieldByNumber(number));
   }
 
@@ -29,7 +29,7 @@ final class ConfigKind extends Kind<Config> {
 
   @Override
   int bytes() {
-    return Limits.BYTES_PER_SET;
+    return StateLimits.BYTES_PER_SET;
   }
 
   /// The change that supersedes a version leaves its spec out: two would not fit into a change set.

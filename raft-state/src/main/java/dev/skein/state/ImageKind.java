@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// Images. Their rules decide races between changes that were admitted on the same state.
 final class ImageKind extends Kind<Image> {
   ImageKind() {
-    super(Image.getDefaultInstance(), Limits.OBJECTS);
+    super(Image.getDefaultInstance(), StateLimits.OBJECTS);
   }
 
   @Override

@@ -119,7 +119,7 @@ public class Kind<M extends Message> {
 
   /// Largest serialized size of an object, in bytes.
   int bytes() {
-    return Limits.BYTES_PER_OBJECT;
+    return StateLimits.BYTES_PER_OBJECT;
   }
 
   /// The object as stored, with this entry's version and time. A replacement keeps the id (the same

@@ -25,12 +25,12 @@ import org.jspecify.annotations.Nullable;
 
 /// All kinds of objects: the members of [Object]. Log, snapshot, watches, lists and events handle
 /// them generically. A member without a constant here is a [NamedKind] with the limit
-/// [Limits#OBJECTS].
+/// [StateLimits#OBJECTS].
 public final class Kinds {
   public static final Kind<Cluster> CLUSTER = new ClusterKind();
-  public static final Kind<Node> NODE = new Kind<>(Node.getDefaultInstance(), Limits.NODES);
+  public static final Kind<Node> NODE = new Kind<>(Node.getDefaultInstance(), StateLimits.NODES);
   public static final Kind<Network> NETWORK =
-      new NamedKind<>(Network.getDefaultInstance(), Limits.NETWORKS);
+      new NamedKind<>(Network.getDefaultInstance(), StateLimits.NETWORKS);
   public static final Kind<Service> SERVICE = new ServiceKind();
   public static final Kind<Task> TASK = new TaskKind();
 
@@ -40,24 +40,26 @@ public final class Kinds {
   public static final Kind<Image> IMAGE = new ImageKind();
 
   public static final Kind<Stack> STACK =
-      new NamedKind<>(Stack.getDefaultInstance(), Limits.OBJECTS);
+      new NamedKind<>(Stack.getDefaultInstance(), StateLimits.OBJECTS);
 
   /// Has room for the kept revisions of all stacks, and for those that are on their way.
   public static final Kind<StackDefinition> STACK_DEFINITION =
-      new Kind<>(StackDefinition.getDefaultInstance(), 16 * Limits.OBJECTS);
+      new Kind<>(StackDefinition.getDefaultInstance(), 16 * StateLimits.OBJECTS);
 
   public static final Kind<Certificate> CERTIFICATE =
-      new NamedKind<>(Certificate.getDefaultInstance(), Limits.CERTIFICATES);
+      new NamedKind<>(Certificate.getDefaultInstance(), StateLimits.CERTIFICATES);
 
-  public static final Kind<User> USER = new NamedKind<>(User.getDefaultInstance(), Limits.OBJECTS);
-  public static final Kind<Token> TOKEN = new Kind<>(Token.getDefaultInstance(), Limits.OBJECTS);
+  public static final Kind<User> USER =
+      new NamedKind<>(User.getDefaultInstance(), StateLimits.OBJECTS);
+  public static final Kind<Token> TOKEN =
+      new Kind<>(Token.getDefaultInstance(), StateLimits.OBJECTS);
 
   /// Has room for the latest backups of each replica, and for the jobs that are under way.
   public static final Kind<VolumeJob> VOLUME_JOB =
-      new Kind<>(VolumeJob.getDefaultInstance(), 4 * Limits.OBJECTS);
+      new Kind<>(VolumeJob.getDefaultInstance(), 4 * StateLimits.OBJECTS);
 
   public static final Kind<Repository> REPOSITORY =
-      new NamedKind<>(Repository.getDefaultInstance(), Limits.OBJECTS);
+      new NamedKind<>(Repository.getDefaultInstance(), StateLimits.OBJECTS);
 
   /// In snapshot order: objects come after those they refer to.
   public static final List<Kind<?>> ALL =
@@ -91,7 +93,7 @@ public final class Kinds {
       if (listed.stream().noneMatch(kind -> kind.number() == member.getNumber())) {
         all.add(
             new NamedKind<>(
-                (Message) Object.getDefaultInstance().getField(member), Limits.OBJECTS));
+                (Message) Object.getDefaultInstance().getField(member), StateLimits.OBJECTS));
       }
     }
     return List.copyOf(all);

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// change often, so their fields are accessed directly, not by name.
 final class ServiceKind extends Kind<Service> {
   ServiceKind() {
-    super(Service.getDefaultInstance(), Limits.SERVICES);
+    super(Service.getDefaultInstance(), StateLimits.SERVICES);
   }
 
   @Override

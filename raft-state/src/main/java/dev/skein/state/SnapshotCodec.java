@@ -4,7 +4,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.ExtensionRegistryLite;
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.SnapshotHeader;
@@ -37,7 +37,7 @@ public final class SnapshotCodec {
         SnapshotHeader.newBuilder()
             .setFormat(FORMAT)
             .setIndex(state.index())
-            .setFeatureLevel(Features.PROGRAM)
+            .setFeatureLevel(FeatureLevels.PROGRAM)
             .setClusterId(cluster == null ? "" : cluster.getId())
             .setObjectCount(Kinds.ALL.stream().mapToLong(kind -> state.objects(kind).size()).sum())
             .build());
@@ -73,7 +73,7 @@ public final class SnapshotCodec {
       for (var i = 0L; i < header.getObjectCount(); i++) {
         coded.resetSizeCounter();
         var object = coded.readMessage(Object.parser(), EXTENSIONS);
-        requireNone(Features.objection(header.getFeatureLevel(), object));
+        requireNone(FeatureLevels.objection(header.getFeatureLevel(), object));
         if (keepAll || object.hasCluster()) {
           editor.load(object, canonical);
         }
@@ -84,7 +84,7 @@ public final class SnapshotCodec {
                 .formatted(header.getObjectCount()));
       }
       var state = editor.toState();
-      requireNone(Features.objection(state.cluster()));
+      requireNone(FeatureLevels.objection(state.cluster()));
       return state;
     } catch (InvalidProtocolBufferException malformed) {
       throw new SnapshotException(

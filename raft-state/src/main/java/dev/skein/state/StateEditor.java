@@ -187,7 +187,7 @@ final class StateEditor {
     if (wrong != null) {
       return wrong;
     }
-    for (var claim : Claims.of(after)) {
+    for (var claim : UniqueClaims.of(after)) {
       var owner = claims.get(claim);
       if (owner != null && !owner.equals(kind.id(after))) {
         return "%s is taken by %s".formatted(claim, owner);
@@ -236,8 +236,8 @@ final class StateEditor {
 
   private <M extends Message> void store(ObjectChange<M> change) {
     table(change.kind()).store(change);
-    var held = Claims.of(change.before());
-    var holds = Claims.of(change.after());
+    var held = UniqueClaims.of(change.before());
+    var holds = UniqueClaims.of(change.after());
     if (!held.equals(holds)) {
       held.forEach(claims::remove);
       holds.forEach(claim -> claims.put(claim, change.id()));

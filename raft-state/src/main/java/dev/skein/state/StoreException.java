@@ -56,7 +56,7 @@ public abstract sealed class StoreException extends RuntimeException {
     }
   }
 
-  /// The change set exceeds a limit of [Limits].
+  /// The change set exceeds a limit of [StateLimits].
   public static final class TooLargeException extends StoreException {
     public TooLargeException(String message) {
       super(message, null);

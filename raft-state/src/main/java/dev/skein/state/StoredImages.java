@@ -1,6 +1,6 @@
 package dev.skein.state;
 
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.ImageName;
 import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Blob;
@@ -99,7 +99,7 @@ public final class StoredImages {
   public static boolean canHold(Node node) {
     return NodeStates.isReady(node)
         && !node.getStatus().getShuttingDown()
-        && Features.level(node) >= Feature.FEATURE_MACHINES_VALUE;
+        && FeatureLevels.level(node) >= Feature.FEATURE_MACHINES_VALUE;
   }
 
   /// The images that a node is to keep.

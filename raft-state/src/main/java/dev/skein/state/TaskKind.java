@@ -18,7 +18,7 @@ final class TaskKind extends Kind<Task> {
   private static final Interner TEXTS = new Interner();
 
   TaskKind() {
-    super(Task.getDefaultInstance(), Limits.TASKS);
+    super(Task.getDefaultInstance(), StateLimits.TASKS);
   }
 
   @Override

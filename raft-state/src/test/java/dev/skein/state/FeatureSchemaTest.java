@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.SnapshotHeader;
@@ -82,12 +82,12 @@ class FeatureSchemaTest {
     var queue = new ArrayDeque<>(List.of(roots));
     while (!queue.isEmpty()) {
       for (var field : queue.remove().getFields()) {
-        if (Features.needs(field) <= level && elements.add(element(field))) {
+        if (FeatureLevels.needs(field) <= level && elements.add(element(field))) {
           switch (field.getJavaType()) {
             case MESSAGE -> queue.add(field.getMessageType());
             case ENUM ->
                 field.getEnumType().getValues().stream()
-                    .filter(value -> Features.needs(value) <= level)
+                    .filter(value -> FeatureLevels.needs(value) <= level)
                     .forEach(value -> elements.add(value.getFullName() + value.getNumber()));
             default -> {}
           }

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.UnknownFieldSet;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.NodeSpec;
@@ -80,14 +80,14 @@ class FeaturesTest {
                     .addField(retired, UnknownFieldSet.Field.newBuilder().addVarint(1).build())
                     .build())
             .build();
-    assertThat(Features.beyond(Features.PROGRAM, old)).isNull();
+    assertThat(FeatureLevels.beyond(FeatureLevels.PROGRAM, old)).isNull();
   }
 
   @Test
   void aClusterBeyondThisProgramStopsIt() {
-    var beyond = cluster("c").toBuilder().setFeatureLevel(Features.PROGRAM + 1).build();
+    var beyond = cluster("c").toBuilder().setFeatureLevel(FeatureLevels.PROGRAM + 1).build();
     assertThatThrownBy(() -> machine.apply(1, List.of(newer(set(ChangeSets.create(beyond))))))
-        .hasMessageContaining("the cluster has feature level " + (Features.PROGRAM + 1));
+        .hasMessageContaining("the cluster has feature level " + (FeatureLevels.PROGRAM + 1));
     var state = applied(ClusterState.empty(), ChangeSets.create(beyond));
     assertThatThrownBy(() -> SnapshotCodec.read(new ByteArrayInputStream(written(state))))
         .isInstanceOf(NewerStateException.class)
@@ -100,7 +100,7 @@ class FeaturesTest {
     SnapshotHeader.newBuilder()
         .setFormat(SnapshotCodec.FORMAT)
         .setObjectCount(1)
-        .setFeatureLevel(Features.PROGRAM + 1)
+        .setFeatureLevel(FeatureLevels.PROGRAM + 1)
         .build()
         .writeDelimitedTo(out);
     Object.newBuilder()
@@ -113,7 +113,7 @@ class FeaturesTest {
   }
 
   private static byte[] newer(ChangeSet set) {
-    return set.toBuilder().setFeatureLevel(Features.PROGRAM + 1).build().toByteArray();
+    return set.toBuilder().setFeatureLevel(FeatureLevels.PROGRAM + 1).build().toByteArray();
   }
 
   private static byte[] written(ClusterState state) throws IOException {

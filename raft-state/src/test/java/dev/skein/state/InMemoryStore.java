@@ -1,6 +1,6 @@
 package dev.skein.state;
 
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -15,7 +15,7 @@ public final class InMemoryStore implements ClusterStore {
   }
 
   public InMemoryStore(ClusterState state) {
-    this(state, Limits.WATCH_QUEUE);
+    this(state, StateLimits.WATCH_QUEUE);
   }
 
   /// Starts from a given state.
@@ -43,11 +43,11 @@ public final class InMemoryStore implements ClusterStore {
   ///
   /// @throws StoreException when the set conflicts or exceeds a limit
   /// @throws IllegalStateException when the set exceeds the cluster's feature level; check
-  ///     [Features] before proposing
+  ///     [FeatureLevels] before proposing
   public ClusterState commit(ChangeSet set) {
     ChangeSets.requireWithinLimits(set);
-    var level = Features.level(state().cluster());
-    var newer = level < Features.PROGRAM ? Features.beyond(level, set) : null;
+    var level = FeatureLevels.level(state().cluster());
+    var newer = level < FeatureLevels.PROGRAM ? FeatureLevels.beyond(level, set) : null;
     if (newer != null) {
       throw new IllegalStateException(newer + " is beyond the cluster's feature level " + level);
     }

@@ -43,14 +43,14 @@ class InMemoryStoreTest {
     var remove = ChangeSets.remove(Kinds.TASK, "t");
     var atLimit =
         ChangeSet.newBuilder()
-            .addAllChanges(Collections.nCopies(Limits.CHANGES_PER_SET, remove))
+            .addAllChanges(Collections.nCopies(StateLimits.CHANGES_PER_SET, remove))
             .build();
     store.commit(atLimit);
     assertThatThrownBy(() -> store.commit(atLimit.toBuilder().addChanges(remove).build()))
         .isInstanceOf(StoreException.TooLargeException.class)
         .hasMessageContaining("10001 changes");
     var big = node("n").toBuilder();
-    big.getSpecBuilder().putLabels("big", "x".repeat(Limits.BYTES_PER_OBJECT));
+    big.getSpecBuilder().putLabels("big", "x".repeat(StateLimits.BYTES_PER_OBJECT));
     assertThatThrownBy(() -> store.commit(set(ChangeSets.create(big.build()))))
         .isInstanceOf(StoreException.TooLargeException.class)
         .hasMessageContaining("an object of");

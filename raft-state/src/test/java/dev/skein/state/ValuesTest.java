@@ -76,8 +76,8 @@ class ValuesTest {
                 ServiceSpec.newBuilder().setTaskTemplate(TaskSpec.newBuilder().setForceUpdate(3)))
             .addRevisions(SpecRevision.newBuilder().setVersion(1).setTask(old))
             .build();
-    assertThat(Revisions.find(service, 1)).extracting(SpecRevision::getTask).isEqualTo(old);
-    assertThat(Revisions.find(service, 2)).isNull();
-    assertThat(Revisions.find(service, 3)).isEqualTo(Revisions.current(service));
+    assertThat(SpecRevisions.find(service, 1)).extracting(SpecRevision::getTask).isEqualTo(old);
+    assertThat(SpecRevisions.find(service, 2)).isNull();
+    assertThat(SpecRevisions.find(service, 3)).isEqualTo(SpecRevisions.current(service));
   }
 }

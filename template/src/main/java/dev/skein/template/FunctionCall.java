@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 
 /// A function call with its evaluated arguments. Methods throw [IllegalArgumentException] for
 /// invalid arguments.
-record FunctionCall(Evaluation run, List<JsonElement> arguments) {
+record FunctionCall(TemplateEvaluation run, List<JsonElement> arguments) {
   static final Set<String> BUILT_IN =
       Set.of(
           "json",
@@ -57,7 +57,7 @@ record FunctionCall(Evaluation run, List<JsonElement> arguments) {
   JsonElement builtIn(String name) {
     return switch (name) {
       case "json" -> result(only().toString());
-      case "len" -> new JsonPrimitive(Evaluation.length(only()));
+      case "len" -> new JsonPrimitive(TemplateEvaluation.length(only()));
       case "index" -> index();
       case "slice" -> slice();
       case "upper" -> map(LetterCase::upper);
@@ -86,7 +86,7 @@ record FunctionCall(Evaluation run, List<JsonElement> arguments) {
       case "le" -> new JsonPrimitive(compare(1) <= 0);
       case "gt" -> new JsonPrimitive(compare(1) > 0);
       case "ge" -> new JsonPrimitive(compare(1) >= 0);
-      case "not" -> new JsonPrimitive(!Evaluation.isTrue(only()));
+      case "not" -> new JsonPrimitive(!TemplateEvaluation.isTrue(only()));
       case "and" -> firstOrLast(false);
       case "or" -> firstOrLast(true);
       default -> throw new IllegalArgumentException("unknown function");
@@ -100,7 +100,7 @@ record FunctionCall(Evaluation run, List<JsonElement> arguments) {
 
   private JsonElement firstOrLast(boolean truth) {
     return arguments.stream()
-        .filter(each -> Evaluation.isTrue(each) == truth)
+        .filter(each -> TemplateEvaluation.isTrue(each) == truth)
         .findFirst()
         .orElse(arguments.getLast());
   }
@@ -168,7 +168,7 @@ record FunctionCall(Evaluation run, List<JsonElement> arguments) {
 
   /// The first argument, after paying for the slowest search for the second in it.
   private String searched() {
-    run.spend((long) text(0).length() * text(1).length() / Evaluation.STEP);
+    run.spend((long) text(0).length() * text(1).length() / TemplateEvaluation.STEP);
     return text(0);
   }
 
@@ -242,7 +242,7 @@ record FunctionCall(Evaluation run, List<JsonElement> arguments) {
 
   private JsonElement result(String text) {
     run.checkLength(text.length());
-    run.spend(4L * Evaluation.STEP + text.length());
+    run.spend(4L * TemplateEvaluation.STEP + text.length());
     return new JsonPrimitive(text);
   }
 }

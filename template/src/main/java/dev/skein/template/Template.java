@@ -15,11 +15,11 @@ public final class Template {
 
   private final String source;
   private final boolean strict;
-  private final Parser.Statement body;
+  private final TemplateParser.Statement body;
   private final Set<String> operations;
 
   private Template(String source, boolean strict, Map<String, UnaryOperator<String>> functions) {
-    var parser = new Parser(source, functions);
+    var parser = new TemplateParser(source, functions);
     this.source = source;
     this.strict = strict;
     body = parser.parse();
@@ -50,7 +50,7 @@ public final class Template {
   ///
   /// @throws TemplateException if the template does not fit the value, or exceeds a limit
   public String apply(JsonElement value) {
-    var run = new Evaluation(source, strict, value);
+    var run = new TemplateEvaluation(source, strict, value);
     body.execute(run, value);
     return run.output();
   }

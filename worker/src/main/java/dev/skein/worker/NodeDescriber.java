@@ -2,7 +2,7 @@ package dev.skein.worker;
 
 import com.sun.management.OperatingSystemMXBean;
 import dev.skein.host.cgroup.CgroupFeature;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.EngineDescription;
 import dev.skein.proto.v1.GenericResource;
@@ -81,7 +81,7 @@ public final class NodeDescriber {
     var described =
         NodeDescription.newBuilder()
             .setHostname(hostname.isEmpty() ? machineName() : hostname)
-            .setFeatureLevel(Features.PROGRAM)
+            .setFeatureLevel(FeatureLevels.PROGRAM)
             .setPlatform(
                 Platform.newBuilder()
                     .setArchitecture(architecture(System.getProperty("os.arch", "")))

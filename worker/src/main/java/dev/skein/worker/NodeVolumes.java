@@ -18,10 +18,10 @@ import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
-import dev.skein.worker.transfer.Transfers;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.copy.RsyncCopier;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
-import dev.skein.worker.volume.job.Migrator;
+import dev.skein.worker.volume.job.VmMigrator;
 import dev.skein.worker.volume.job.VolumeJobExecutor;
 import dev.skein.worker.volume.job.VolumeQueryHandler;
 import dev.skein.worker.volume.restic.ResticBackups;
@@ -59,9 +59,9 @@ final class NodeVolumes implements AutoCloseable {
 
   NodeVolumes(
       WorkerConfig config,
-      Transfers transfers,
+      NodeTransfers transfers,
       Runtimes runtimes,
-      Migrator migrator,
+      VmMigrator migrator,
       LeaderCalls leader)
       throws IOException {
     this.leader = leader;

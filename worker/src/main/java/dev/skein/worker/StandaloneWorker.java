@@ -10,14 +10,14 @@ import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.VolumeUsers;
 import dev.skein.worker.engine.ContainerNetworks;
-import dev.skein.worker.engine.NodeEngine;
+import dev.skein.worker.engine.DockerEngineServices;
 import dev.skein.worker.image.service.ImageArchives;
 import dev.skein.worker.image.service.ImageService;
 import dev.skein.worker.image.store.WantedImages;
+import dev.skein.worker.local.InProcessGrpcServer;
 import dev.skein.worker.local.JoinedNetworksService;
-import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
-import dev.skein.worker.transfer.Transfers;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
 import dev.skein.worker.volume.store.InactiveCopies;
 import dev.skein.worker.volume.store.VolumeService;
@@ -36,8 +36,8 @@ public final class StandaloneWorker implements AutoCloseable {
 
   private final Runtimes runtimes;
   private final NodeNetworks networks;
-  private final NodeEngine engine;
-  private final LocalServer local;
+  private final DockerEngineServices engine;
+  private final InProcessGrpcServer local;
   private final ExpiredCopySweeper sweeper;
 
   /// Takes over the one-off containers, removes the tasks of a former swarm, and starts to serve.
@@ -55,7 +55,7 @@ public final class StandaloneWorker implements AutoCloseable {
     runtimes.containers().allowPrivileged(config.allowPrivileged());
     try {
       engine =
-          new NodeEngine(
+          new DockerEngineServices(
               config.directory().resolve(ONE_OFFS),
               runtimes.containers(),
               runtimes.all(),
@@ -73,7 +73,7 @@ public final class StandaloneWorker implements AutoCloseable {
       services.add(new JoinedNetworksService(networks));
       services.add(new NetworkDoctorService(networks));
       sweeper = NodeVolumes.sweepAlone(config, runtimes.containers());
-      local = new LocalServer(services);
+      local = new InProcessGrpcServer(services);
     } catch (IOException | RuntimeException e) {
       runtimes.close();
       throw e;
@@ -95,8 +95,8 @@ public final class StandaloneWorker implements AutoCloseable {
 
   /// Deletes what a member knows of its swarm. No [WorkerNode] may use the directory.
   public static void forgetMembership(Path directory) throws IOException {
-    FileTree.delete(directory.resolve(Transfers.CACHE));
-    FileTree.delete(directory.resolve(Transfers.TAGS));
+    FileTree.delete(directory.resolve(NodeTransfers.CACHE));
+    FileTree.delete(directory.resolve(NodeTransfers.TAGS));
     FileTree.delete(directory.resolve(WorkerNode.JOURNAL));
   }
 

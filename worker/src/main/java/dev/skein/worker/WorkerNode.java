@@ -24,12 +24,12 @@ import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.engine.ContainerNetworks;
-import dev.skein.worker.engine.NodeEngine;
-import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.engine.DockerEngineServices;
+import dev.skein.worker.image.registry.RegistryConfig;
 import dev.skein.worker.image.service.ImageArchives;
 import dev.skein.worker.image.service.ImageService;
+import dev.skein.worker.local.InProcessGrpcServer;
 import dev.skein.worker.local.JoinedNetworksService;
-import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.route.EncryptedRecord;
 import dev.skein.worker.route.NodeRouting;
@@ -37,10 +37,10 @@ import dev.skein.worker.route.RouteMetrics;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferConfig;
-import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.vm.migrate.QemuMigrator;
-import dev.skein.worker.volume.store.VolumeOwners;
+import dev.skein.worker.volume.store.VolumeNodeHistory;
 import dev.skein.worker.volume.store.VolumeService;
 import io.grpc.Channel;
 import java.io.IOException;
@@ -81,14 +81,14 @@ public final class WorkerNode implements AutoCloseable {
   private final MeshDriver driver;
   private final NodeRouting routing;
   private final NodeNetworks networks;
-  private final LocalServer local;
+  private final InProcessGrpcServer local;
   private final NodeDescriber describer;
   private final List<String> formerNodeIds;
   private final ImageService images;
-  private final Transfers transfers;
+  private final NodeTransfers transfers;
   private final NodeVolumes volumes;
   private final QemuMigrator migrator;
-  private final NodeEngine engine;
+  private final DockerEngineServices engine;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
   private final Thread takeover;
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
@@ -115,10 +115,10 @@ public final class WorkerNode implements AutoCloseable {
     runtimes.containers().allowPrivileged(config.allowPrivileged());
     runtimes.machines().allowEmulation(config.allowEmulation());
     var leader = new LeaderCalls(() -> Optional.ofNullable(present()).flatMap(Agent::leader));
-    transfers = new Transfers(transfer, config.directory(), leader);
+    transfers = new NodeTransfers(transfer, config.directory(), leader);
     runtimes.containers().useTransfers(transfers);
     formerNodeIds =
-        VolumeOwners.succeed(
+        VolumeNodeHistory.succeed(
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
     driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
     networks =
@@ -155,7 +155,7 @@ public final class WorkerNode implements AutoCloseable {
             config.genericResources(),
             runtimes.all());
     engine =
-        new NodeEngine(
+        new DockerEngineServices(
             config.directory().resolve("one-off"),
             runtimes.containers(),
             runtimes.all(),
@@ -188,7 +188,7 @@ public final class WorkerNode implements AutoCloseable {
     services.add(new VolumeService(runtimes.volumes(), volumes::users));
     services.add(images);
     services.add(new NetworkDoctorService(networks));
-    local = new LocalServer(services);
+    local = new InProcessGrpcServer(services);
   }
 
   private void tendImages() {
@@ -197,7 +197,7 @@ public final class WorkerNode implements AutoCloseable {
   }
 
   /// This node's exchange of blobs with the others.
-  public Transfers transfers() {
+  public NodeTransfers transfers() {
     return transfers;
   }
 
@@ -206,7 +206,7 @@ public final class WorkerNode implements AutoCloseable {
     return new ImageArchives(runtimes.containers());
   }
 
-  public Registries registries() {
+  public RegistryConfig registries() {
     return runtimes.containers().registries();
   }
 

@@ -4,7 +4,7 @@ import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.model.RealTime;
@@ -86,7 +86,7 @@ public record SimulatedFleet(List<SimulatedWorker> workers) implements AutoClose
 
   /// A service for these workers alone.
   static JsonObject service(String name, int replicas) {
-    return ProcessService.sleeping(name, replicas).on("node.role==worker").spec();
+    return ProcessServiceSpec.sleeping(name, replicas).on("node.role==worker").spec();
   }
 
   public List<Agent> agents() {

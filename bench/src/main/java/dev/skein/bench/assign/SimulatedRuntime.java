@@ -3,9 +3,9 @@ package dev.skein.bench.assign;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -62,9 +62,8 @@ final class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public CompletableFuture<ExitStatus> stop(
-      String taskId, @Nullable Signal signal, Duration grace) {
-    var exit = ExitStatus.of(0, false, clock.instant());
+  public CompletableFuture<TaskExit> stop(String taskId, @Nullable Signal signal, Duration grace) {
+    var exit = TaskExit.of(0, false, clock.instant());
     var running = tasks.get(taskId);
     if (running == null) {
       return CompletableFuture.completedFuture(exit);

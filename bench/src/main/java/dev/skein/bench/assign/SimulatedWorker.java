@@ -4,10 +4,10 @@ import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.RealTime;
-import dev.skein.node.identity.Enrolment;
+import dev.skein.node.identity.CertificateEnrolment;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.overlay.AttachRequest;
-import dev.skein.overlay.Attachment;
+import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.NodeAvailability;
@@ -15,8 +15,8 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.worker.NodeDescriber;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.AgentConfig;
+import dev.skein.worker.agent.AgentJournal;
 import dev.skein.worker.agent.AgentListener;
-import dev.skein.worker.agent.Journal;
 import dev.skein.worker.agent.effect.MigrationTracker;
 import java.io.IOException;
 import java.time.InstantSource;
@@ -34,7 +34,7 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
     var hostname = "simulated-" + number;
     var address = "127.89.%d.%d".formatted(number / 250, 1 + number % 250);
     var identity =
-        Enrolment.join(
+        CertificateEnrolment.join(
             manager,
             token,
             CertificateRequest.newKeyPair(),
@@ -61,7 +61,7 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
             new NoPorts(),
             MigrationTracker.NONE,
             services -> {},
-            Journal.none(),
+            AgentJournal.none(),
             new NodeDescriber("bench", hostname, Map.of(), List.of(), List.of(runtime)).describe(),
             AgentListener.NONE);
     agent.start();
@@ -86,8 +86,8 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
   /// The tasks publish nothing.
   private static final class NoPorts implements TaskNetwork {
     @Override
-    public Attachment attach(AttachRequest request) {
-      return new Attachment("127.0.0.1", List.of());
+    public TaskAddressAndPorts attach(AttachRequest request) {
+      return new TaskAddressAndPorts("127.0.0.1", List.of());
     }
 
     @Override

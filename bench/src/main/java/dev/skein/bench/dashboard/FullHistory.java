@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.zip.CRC32;
 
-/// Writes five weeks of random usage in the format of the manager's `StepRecord`.
+/// Writes five weeks of random usage in the format of the manager's `UsageRecord`.
 @RealTime
 public final class FullHistory {
   /// The number of files by the seconds of their steps.

@@ -4,7 +4,7 @@ import dev.skein.bench.assign.SimulatedFleet;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.model.RealTime;
 import dev.skein.proto.v1.CheckupGrpc;
@@ -53,7 +53,7 @@ final class LargeCluster implements AutoCloseable {
     client.post("/swarm/update?version=" + Json.text(swarm, "Version.Index"), swarm.get("Spec"));
     fleet = SimulatedFleet.join(cluster, NODES);
     for (var i = 0; i < SERVICES; i++) {
-      var spec = ProcessService.sleeping(service(i), REPLICAS).on("node.role==worker");
+      var spec = ProcessServiceSpec.sleeping(service(i), REPLICAS).on("node.role==worker");
       client.post("/services/create", spec.label("com.docker.stack.namespace", stack(i)).spec());
     }
     for (var agent : fleet.agents()) {

@@ -8,7 +8,7 @@ import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.model.RealTime;
 import java.io.IOException;
@@ -106,7 +106,8 @@ public final class FailoverBench {
         TRY_AGAIN_MS,
         () -> {
           try {
-            client.post("/services/create", ProcessService.sleeping("probe-" + ++probes, 0).spec());
+            client.post(
+                "/services/create", ProcessServiceSpec.sleeping("probe-" + ++probes, 0).spec());
             return true;
           } catch (UnreachableException | UnknownOutcomeException | ApiException e) {
             refusal = String.valueOf(e.getMessage());
@@ -122,7 +123,7 @@ public final class FailoverBench {
       var other = cluster.managerBeside(leading);
       var victim = leader ? leading : victim(leading, other, i);
       try (var client = other.client()) {
-        client.post("/services/create", ProcessService.sleeping(SERVICE, REPLICAS).spec());
+        client.post("/services/create", ProcessServiceSpec.sleeping(SERVICE, REPLICAS).spec());
         LocalCluster.await("the replicas do not start", () -> runningOn(client).size() == REPLICAS);
         var id = Json.text(client.object("/nodes", victim.name()), "ID");
         if (!runningOn(client).contains(id)) {

@@ -2,7 +2,7 @@ package dev.skein.bench.footprint;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -36,7 +36,7 @@ public final class ClientBench {
     Figures.printHost();
     try (var cluster = LocalCluster.start(1, 0);
         var client = cluster.leader().client()) {
-      client.post("/services/create", ProcessService.sleeping("web", 3).spec());
+      client.post("/services/create", ProcessServiceSpec.sleeping("web", 3).spec());
       LocalCluster.await(
           "the replicas do not start", () -> LocalCluster.running(client, "web") == 3);
       for (var words : COMMANDS) {

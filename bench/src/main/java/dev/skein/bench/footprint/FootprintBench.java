@@ -6,7 +6,7 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.model.RealTime;
 import java.io.IOException;
@@ -38,12 +38,12 @@ public final class FootprintBench {
 
   private static void load(LocalCluster cluster) throws IOException {
     try (var client = cluster.leader().client()) {
-      client.post("/services/create", ProcessService.sleeping("sleepers", REPLICAS).spec());
+      client.post("/services/create", ProcessServiceSpec.sleeping("sleepers", REPLICAS).spec());
       LocalCluster.await(
           "the replicas do not start", () -> LocalCluster.running(client, "sleepers") == REPLICAS);
       for (var i = 0; i < WRITES; i++) {
         var name = "idle-" + i;
-        insist(() -> client.post("/services/create", ProcessService.sleeping(name, 0).spec()));
+        insist(() -> client.post("/services/create", ProcessServiceSpec.sleeping(name, 0).spec()));
       }
       for (var i = 0; i < WRITES; i++) {
         var name = "idle-" + i;

@@ -4,7 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.model.RealTime;
 import java.io.IOException;
@@ -32,7 +32,7 @@ final class ManyRoutes {
           // With a path, so that a probe for another one is refused at once, and not held.
           routes.add(route(host(service, i), "/other"));
         }
-        var spec = ProcessService.sleeping("other" + service, 0).spec();
+        var spec = ProcessServiceSpec.sleeping("other" + service, 0).spec();
         spec.add("Routes", routes);
         client.post("/services/create", spec);
       }

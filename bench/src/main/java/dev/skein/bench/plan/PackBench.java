@@ -3,12 +3,12 @@ package dev.skein.bench.plan;
 import dev.skein.bench.Figures;
 import dev.skein.bench.dashboard.FullHistory;
 import dev.skein.host.file.FileTree;
-import dev.skein.manager.capacity.pack.UsagePlan;
-import dev.skein.manager.capacity.usage.DemandReader;
+import dev.skein.manager.capacity.pack.UsageConsolidation;
+import dev.skein.manager.capacity.usage.DemandProfileReader;
 import dev.skein.manager.capacity.usage.UsageStore;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.RealTime;
 import dev.skein.proto.v1.ConsolidationQuery;
 import dev.skein.proto.v1.MountType;
@@ -123,7 +123,7 @@ public final class PackBench {
 
   private void equip(Node.Builder node, int number) {
     var cpus = shape == Shape.MIXED_NODES ? 8L << random.nextInt(3) : 16;
-    var description = node.getDescriptionBuilder().setFeatureLevel(Features.PROGRAM);
+    var description = node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
     description
         .getResourcesBuilder()
         .setNanoCpus(cpus * 1_000_000_000)
@@ -190,7 +190,7 @@ public final class PackBench {
     var names = IntStream.range(0, HOURS).mapToObj(hour -> "hour " + hour).toList();
     var demand = new MeasuredDemand(names, WEEK, replicas, Map.of(), Map.of(), ownLoads, List.of());
     var start = PlannedCluster.processorNanos();
-    var plan = UsagePlan.of(state, demand, disks, ConsolidationQuery.getDefaultInstance());
+    var plan = UsageConsolidation.of(state, demand, disks, ConsolidationQuery.getDefaultInstance());
     var seconds = (PlannedCluster.processorNanos() - start) / 1e9;
     var kept = plan.getNodesList().stream().filter(node -> !node.getEmptied()).count();
     var bound =
@@ -252,7 +252,9 @@ public final class PackBench {
       try (var store = new UsageStore(directory)) {
         var start = PlannedCluster.processorNanos();
         var demand =
-            new DemandReader(store, DemandReader.RANGE_MAX, Instant.now()).read(state).demand();
+            new DemandProfileReader(store, DemandProfileReader.RANGE_MAX, Instant.now())
+                .read(state)
+                .demand();
         Figures.print(
             "reading %d days of %d services"
                 .formatted(demand.measured().toDays(), demand.replicas().size()),

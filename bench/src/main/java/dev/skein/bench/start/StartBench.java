@@ -4,7 +4,7 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.model.RealTime;
 import java.io.IOException;
@@ -49,7 +49,7 @@ public final class StartBench {
 
   private static double start(EngineClient client, String name) throws IOException {
     var start = System.nanoTime();
-    client.post("/services/create", ProcessService.sleeping(name, 1).spec());
+    client.post("/services/create", ProcessServiceSpec.sleeping(name, 1).spec());
     LocalCluster.await(name + " does not run", 2, () -> LocalCluster.running(client, name) == 1);
     var millis = (System.nanoTime() - start) / 1e6;
     remove(client, name);
@@ -57,7 +57,7 @@ public final class StartBench {
   }
 
   private static double scale(EngineClient client, String name) throws IOException {
-    client.post("/services/create", ProcessService.sleeping(name, 1).spec());
+    client.post("/services/create", ProcessServiceSpec.sleeping(name, 1).spec());
     LocalCluster.await(name + " does not run", () -> LocalCluster.running(client, name) == 1);
     var service = client.object("/services/" + name);
     var version = Json.number(service, "Version.Index", 0);

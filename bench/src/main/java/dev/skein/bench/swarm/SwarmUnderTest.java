@@ -4,7 +4,7 @@ import com.google.gson.JsonParser;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
@@ -58,7 +58,7 @@ final class SwarmUnderTest implements AutoCloseable {
 
   private Map<String, String> prepare(DevNode node) throws IOException {
     // The host's own disk takes the place of the node's small, slow disk.
-    Isolation.unmount(node);
+    NodeIsolation.unmount(node);
     Programs.output("mount", "--bind", node.data().toString(), node.data().toString());
     var variables = sandbox.add(node.name(), node.inside());
     if (isDocker()) {
@@ -75,12 +75,12 @@ final class SwarmUnderTest implements AutoCloseable {
 
   /// The command prefix that runs a program on the nodes' switch, outside the swarm.
   List<String> outside() {
-    return Isolation.inside(Isolation.of(cluster.root()).hub());
+    return NodeIsolation.inside(NodeIsolation.of(cluster.root()).hub());
   }
 
   /// The network of the nodes' switch.
   Namespace hub() {
-    return new Namespace(Isolation.of(cluster.root()).file());
+    return new Namespace(NodeIsolation.of(cluster.root()).file());
   }
 
   Sandbox sandbox() {

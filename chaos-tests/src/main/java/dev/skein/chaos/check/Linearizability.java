@@ -1,9 +1,9 @@
 package dev.skein.chaos.check;
 
-import dev.skein.chaos.check.LinearSearch.Result;
-import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.check.LinearizationSearch.Result;
 import dev.skein.chaos.history.OperationKind;
-import dev.skein.chaos.history.Outcome;
+import dev.skein.chaos.history.OperationOutcome;
+import dev.skein.chaos.history.RecordedOperation;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -31,21 +31,22 @@ public final class Linearizability {
   private Linearizability() {}
 
   /// Checks a history that starts without objects.
-  public static Verdict check(List<Operation> history) {
+  public static Verdict check(List<RecordedOperation> history) {
     return check(history, STEPS_MAX);
   }
 
   /// Checks a history that starts without objects.
   ///
   /// @param stepsMax step limit per object; the verdict is undecided if it is reached
-  public static Verdict check(List<Operation> history, long stepsMax) {
-    Map<String, List<Operation>> byKey =
+  public static Verdict check(List<RecordedOperation> history, long stepsMax) {
+    Map<String, List<RecordedOperation>> byKey =
         history.stream()
-            .collect(Collectors.groupingBy(Operation::key, TreeMap::new, Collectors.toList()));
+            .collect(
+                Collectors.groupingBy(RecordedOperation::key, TreeMap::new, Collectors.toList()));
     var undecided = new ArrayList<String>();
     var violated = new ArrayList<String>();
     for (var object : byKey.entrySet()) {
-      switch (new LinearSearch(object.getValue(), stepsMax).from(Register.ABSENT)) {
+      switch (new LinearizationSearch(object.getValue(), stepsMax).from(RegisterModel.ABSENT)) {
         case LINEARIZABLE -> {}
         case UNDECIDED -> undecided.add(object.getKey());
         case NOT_LINEARIZABLE -> violated.add(object.getKey());
@@ -63,50 +64,52 @@ public final class Linearizability {
         CHECK,
         Map.of(
             "objects", (long) byKey.size(),
-            "operations", history.stream().filter(LinearSearch::isKnown).count(),
-            "unknown", history.stream().filter(Operation::isPossibleChange).count()));
+            "operations", history.stream().filter(LinearizationSearch::isKnown).count(),
+            "unknown", history.stream().filter(RecordedOperation::isPossibleChange).count()));
   }
 
   /// Describes one object's violation; `count` is the number of violated objects.
   private static Verdict violation(
-      String key, List<Operation> operations, long stepsMax, long count) {
+      String key, List<RecordedOperation> operations, long stepsMax, long count) {
     var prefix = shortestPrefix(operations, stepsMax);
     var window = shortestWindow(prefix, stepsMax);
-    var origin = window.stream().mapToLong(Operation::invokedNanos).min().orElse(0);
+    var origin = window.stream().mapToLong(RecordedOperation::invokedNanos).min().orElse(0);
     return new Verdict.Violated(
         CHECK,
         "no order of %s's operations explains these, whatever it held before".formatted(key),
         window.stream()
-            .sorted(Comparator.comparingLong(Operation::returnedNanos))
+            .sorted(Comparator.comparingLong(RecordedOperation::returnedNanos))
             .map(operation -> operation.line(origin))
             .toList(),
         count);
   }
 
-  private static List<Operation> byReturn(List<Operation> operations) {
+  private static List<RecordedOperation> byReturn(List<RecordedOperation> operations) {
     return operations.stream()
-        .filter(LinearSearch::isKnown)
-        .sorted(Comparator.comparingLong(Operation::returnedNanos))
+        .filter(LinearizationSearch::isKnown)
+        .sorted(Comparator.comparingLong(RecordedOperation::returnedNanos))
         .toList();
   }
 
   /// The shortest prefix that is not linearizable. No continuation of such a prefix is
   /// linearizable, so bisection finds it.
-  private static List<Operation> shortestPrefix(List<Operation> operations, long stepsMax) {
+  private static List<RecordedOperation> shortestPrefix(
+      List<RecordedOperation> operations, long stepsMax) {
     var ends = byReturn(operations);
     var count =
         smallest(
             ends.size(),
             n ->
-                new LinearSearch(until(operations, ends.get(n - 1).returnedNanos()), stepsMax)
-                        .from(Register.ABSENT)
+                new LinearizationSearch(
+                            until(operations, ends.get(n - 1).returnedNanos()), stepsMax)
+                        .from(RegisterModel.ABSENT)
                     == Result.NOT_LINEARIZABLE);
     return until(operations, ends.get(count - 1).returnedNanos());
   }
 
   /// The history as known at a time: changes still under way have an unknown outcome.
-  private static List<Operation> until(List<Operation> operations, long nanos) {
-    var seen = new ArrayList<Operation>();
+  private static List<RecordedOperation> until(List<RecordedOperation> operations, long nanos) {
+    var seen = new ArrayList<RecordedOperation>();
     for (var operation : operations) {
       if (operation.invokedNanos() <= nanos) {
         seen.add(operation.returnedNanos() <= nanos ? operation : unreturned(operation));
@@ -115,15 +118,15 @@ public final class Linearizability {
     return seen;
   }
 
-  private static Operation unreturned(Operation operation) {
+  private static RecordedOperation unreturned(RecordedOperation operation) {
     var mayHaveChanged = operation.isAcknowledgedChange() || operation.isPossibleChange();
-    return new Operation(
+    return new RecordedOperation(
         operation.client(),
         operation.key(),
         operation.kind(),
         operation.content(),
         operation.expected(),
-        mayHaveChanged ? Outcome.UNKNOWN : Outcome.NOT_DONE,
+        mayHaveChanged ? OperationOutcome.UNKNOWN : OperationOutcome.NOT_DONE,
         operation.reason(),
         operation.index(),
         operation.invokedNanos(),
@@ -133,17 +136,19 @@ public final class Linearizability {
 
   /// The shortest end of a prefix that is a violation whatever the object held before. Earlier
   /// operations are dropped, except changes that may have taken effect later.
-  private static List<Operation> shortestWindow(List<Operation> prefix, long stepsMax) {
+  private static List<RecordedOperation> shortestWindow(
+      List<RecordedOperation> prefix, long stepsMax) {
     var ends = byReturn(prefix);
     var count = smallest(ends.size(), n -> isViolationAnyway(lastOf(prefix, ends, n), stepsMax));
     var window = lastOf(prefix, ends, count);
     return isViolationAnyway(window, stepsMax) ? withoutIdle(window) : prefix;
   }
 
-  private static List<Operation> lastOf(List<Operation> prefix, List<Operation> ends, int count) {
+  private static List<RecordedOperation> lastOf(
+      List<RecordedOperation> prefix, List<RecordedOperation> ends, int count) {
     var kept = ends.subList(ends.size() - count, ends.size());
-    Set<Operation> known = new HashSet<>(kept);
-    var begin = kept.stream().mapToLong(Operation::invokedNanos).min().orElse(0);
+    Set<RecordedOperation> known = new HashSet<>(kept);
+    var begin = kept.stream().mapToLong(RecordedOperation::invokedNanos).min().orElse(0);
     var window = new ArrayList<>(kept);
     for (var operation : prefix) {
       if (operation.isPossibleChange()
@@ -156,19 +161,20 @@ public final class Linearizability {
     return window;
   }
 
-  private static boolean isViolationAnyway(List<Operation> window, long stepsMax) {
-    var states = new HashSet<Long>(Set.of(Register.ABSENT, Register.OTHER));
+  private static boolean isViolationAnyway(List<RecordedOperation> window, long stepsMax) {
+    var states = new HashSet<Long>(Set.of(RegisterModel.ABSENT, RegisterModel.OTHER));
     for (var operation : window) {
       states.add(operation.stamp());
       states.add(operation.expected());
     }
     return states.stream()
         .allMatch(
-            state -> new LinearSearch(window, stepsMax).from(state) == Result.NOT_LINEARIZABLE);
+            state ->
+                new LinearizationSearch(window, stepsMax).from(state) == Result.NOT_LINEARIZABLE);
   }
 
   /// Drops changes of unknown outcome that no other operation in the window refers to.
-  private static List<Operation> withoutIdle(List<Operation> window) {
+  private static List<RecordedOperation> withoutIdle(List<RecordedOperation> window) {
     var meant = new HashSet<Long>();
     for (var operation : window) {
       meant.add(operation.expected());

@@ -4,7 +4,7 @@ import com.google.gson.JsonElement;
 import dev.skein.chaos.fault.ActiveFault;
 import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.fault.FaultJob;
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Table;
 import dev.skein.cli.framework.Command;
@@ -41,11 +41,11 @@ public final class ChaosCommands implements CommandProvider {
                 "doctor", "Show what this machine and the cluster allow", DoctorCommand::leaf),
             new Entry("list", "List the faults", FaultListing::leaf),
             new Entry("explain", "Explain a fault", ChaosCommands::explain),
-            new Entry("lint", "Check the file of an experiment", RunCommands::lint),
-            new Entry("run", "Run an experiment", RunCommands::run),
+            new Entry("lint", "Check the file of an experiment", ExperimentCommands::lint),
+            new Entry("run", "Run an experiment", ExperimentCommands::run),
             new Entry("status", "Show the active faults", ChaosCommands::status),
             new Entry("stop", "End the active faults", ChaosCommands::stop),
-            new Entry("report", "List the runs, or show one", RunCommands::report),
+            new Entry("report", "List the runs, or show one", ExperimentCommands::report),
             new Entry("inject", "Inject a fault here; experiments run this", InjectCommand::leaf),
             new Entry(
                 "exercise",
@@ -104,7 +104,7 @@ public final class ChaosCommands implements CommandProvider {
             (context, arguments) -> {
               var lines = new ArrayList<>(List.of("FAULT\tNODE\tOPTIONS\tFOR\tUNDONE AT"));
               var cluster = ClusterSelector.cluster(context);
-              RunLock.holder(cluster.directory())
+              ExperimentLock.holder(cluster.directory())
                   .ifPresent(pid -> context.println("An experiment runs: process " + pid));
               for (var found : ActiveFault.all(cluster)) {
                 var what = found.what();
@@ -129,13 +129,14 @@ public final class ChaosCommands implements CommandProvider {
   }
 
   /// Services that experiments created in a named cluster, from any machine.
-  private static List<JsonElement> made(CommandContext context, Cluster cluster)
+  private static List<JsonElement> made(CommandContext context, ChaosCluster cluster)
       throws IOException {
     return ClusterSelector.isNamed(context) ? cluster.experimentServices("") : List.of();
   }
 
   /// Describes the faults that jobs inject, and prints the number of other services.
-  private static List<String> carried(CommandContext context, Cluster cluster) throws IOException {
+  private static List<String> carried(CommandContext context, ChaosCluster cluster)
+      throws IOException {
     var lines = new ArrayList<String>();
     var others = 0;
     for (var service : made(context, cluster)) {
@@ -172,7 +173,7 @@ public final class ChaosCommands implements CommandProvider {
                 throw new UsageException("say --all: everything in force is ended");
               }
               var cluster = ClusterSelector.cluster(context);
-              if (RunLock.interrupt(cluster.directory(), UNDO_WITHIN)) {
+              if (ExperimentLock.interrupt(cluster.directory(), UNDO_WITHIN)) {
                 context.println("The experiment that ran has been ended.");
               }
               var code = ExitCode.SUCCESS;

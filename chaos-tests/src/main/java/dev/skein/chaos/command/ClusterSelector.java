@@ -2,11 +2,11 @@ package dev.skein.chaos.command;
 
 import dev.skein.chaos.experiment.Experiment.Guard;
 import dev.skein.chaos.host.HostCluster;
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.workload.ManagerEndpoint;
 import dev.skein.cli.client.ContextStore;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -63,7 +63,7 @@ final class ClusterSelector {
   ///
   /// @param label label that nodes of a named cluster need before faults are allowed
   /// @param via more managers of the named cluster, in the format of `--host`
-  static Cluster cluster(CommandContext context, String label, List<String> via)
+  static ChaosCluster cluster(CommandContext context, String label, List<String> via)
       throws IOException {
     if (!isNamed(context)) {
       if (!via.isEmpty()) {
@@ -75,7 +75,7 @@ final class ClusterSelector {
         new ArrayList<>(List.of(new ManagerEndpoint("", context.endpoint(), context.tls())));
     for (var each : via) {
       try {
-        hosts.add(new ManagerEndpoint("", Endpoint.parse(each), context.tls()));
+        hosts.add(new ManagerEndpoint("", DaemonAddress.parse(each), context.tls()));
       } catch (IllegalArgumentException e) {
         throw new UsageException("--via: " + e.getMessage());
       }
@@ -85,12 +85,12 @@ final class ClusterSelector {
   }
 
   /// The named cluster, else the local one if it exists.
-  static Optional<? extends Cluster> present(CommandContext context) throws IOException {
+  static Optional<? extends ChaosCluster> present(CommandContext context) throws IOException {
     return isNamed(context) ? Optional.of(cluster(context)) : local(context);
   }
 
   /// The cluster for commands that inject no faults.
-  static Cluster cluster(CommandContext context) throws IOException {
+  static ChaosCluster cluster(CommandContext context) throws IOException {
     return cluster(context, Guard.DEFAULT.requireLabel(), List.of());
   }
 

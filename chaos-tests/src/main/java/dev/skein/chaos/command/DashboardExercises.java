@@ -1,8 +1,8 @@
 package dev.skein.chaos.command;
 
-import dev.skein.chaos.exercise.Attempt;
 import dev.skein.chaos.exercise.Exercise;
-import dev.skein.chaos.exercise.Exercises;
+import dev.skein.chaos.exercise.ExerciseAttempt;
+import dev.skein.chaos.exercise.ExerciseReader;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
@@ -17,7 +17,7 @@ public final class DashboardExercises implements ExerciseBoard {
   private final List<Exercise> exercises;
 
   public DashboardExercises() throws IOException {
-    exercises = Exercises.all();
+    exercises = ExerciseReader.all();
   }
 
   @Override
@@ -30,7 +30,7 @@ public final class DashboardExercises implements ExerciseBoard {
           .setTitle(exercise.title())
           .setObstacle(exercise.obstacle(isIsolated).orElse(""));
     }
-    var attempt = new Attempt(cluster.root().resolve("chaos"));
+    var attempt = new ExerciseAttempt(cluster.root().resolve("chaos"));
     var createdAt = Files.getLastModifiedTime(DevClusterFinder.pagePort(cluster.root()));
     var told = attempt.told(createdAt.toMillis()).orElse(null);
     if (told != null) {

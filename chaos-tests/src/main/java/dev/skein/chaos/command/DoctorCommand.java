@@ -1,13 +1,13 @@
 package dev.skein.chaos.command;
 
-import dev.skein.chaos.exercise.Database;
+import dev.skein.chaos.exercise.ExerciseDatabase;
 import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.fault.FaultRequirement;
+import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.chaos.lab.DelayLine;
-import dev.skein.chaos.lab.Member;
 import dev.skein.chaos.lab.SyscallInjector;
 import dev.skein.cli.dev.FakeClocks;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.format.Table;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -49,7 +49,7 @@ final class DoctorCommand {
                       .formatted(
                           ClusterSelector.isNamed(context) ? "The cluster" : "The local cluster",
                           cluster.nodes().stream()
-                              .map(Member::name)
+                              .map(ChaosNode::name)
                               .collect(Collectors.joining(", "))));
               var supported = new ArrayList<String>();
               var missing = new TreeMap<String, List<String>>();
@@ -75,7 +75,7 @@ final class DoctorCommand {
 
   private static void machine(CommandContext context) throws IOException {
     var lines = new ArrayList<String>();
-    lines.add(line("isolated nodes (a network and a disk for each)", Isolation.missing()));
+    lines.add(line("isolated nodes (a network and a disk for each)", NodeIsolation.missing()));
     lines.add(
         line("network cuts, loss, resets", FaultRequirement.tool("nft", "--version", "nftables")));
     lines.add(line("slow networks", FaultRequirement.tool("tc", "-V", "iproute2")));
@@ -90,7 +90,7 @@ final class DoctorCommand {
             FakeClocks.library().isPresent()
                 ? Optional.empty()
                 : Optional.of("libfaketime is missing: apt-get install libfaketime")));
-    lines.add(line("the exercises' database", Database.missingPackages()));
+    lines.add(line("the exercises' database", ExerciseDatabase.missingPackages()));
     context.println("This machine:");
     context.out().print(Table.align(lines));
   }

@@ -1,13 +1,13 @@
 package dev.skein.chaos.command;
 
-import dev.skein.chaos.exercise.Attempt;
-import dev.skein.chaos.exercise.Attempt.Begun;
 import dev.skein.chaos.exercise.ClusterHealth;
-import dev.skein.chaos.exercise.Database;
 import dev.skein.chaos.exercise.Exercise;
+import dev.skein.chaos.exercise.ExerciseAttempt;
+import dev.skein.chaos.exercise.ExerciseAttempt.Begun;
 import dev.skein.chaos.exercise.ExerciseContext;
+import dev.skein.chaos.exercise.ExerciseDatabase;
 import dev.skein.chaos.exercise.ExerciseMonitor;
-import dev.skein.chaos.exercise.Exercises;
+import dev.skein.chaos.exercise.ExerciseReader;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.format.Listing;
@@ -18,8 +18,8 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -60,41 +60,41 @@ final class ExerciseCommands {
         .examples("skein chaos exercise list")
         .does(
             (context, arguments) -> {
-              var scores = new Attempt(ClusterSelector.directory(context)).scores();
+              var scores = new ExerciseAttempt(ClusterSelector.directory(context)).scores();
               var listing =
                   new Listing<Exercise>("{{.Name}}\t{{.Cluster}}\t{{.Best}}\t{{.Title}}", "Name")
                       .field("Name", "EXERCISE", Exercise::name)
                       .field("Cluster", exercise -> exercise.isolated() ? "isolated" : "any")
                       .field("Best", exercise -> best(scores, exercise))
                       .field("Title", Exercise::title);
-              return Filters.print(context, arguments, listing.addAll(Exercises.all()));
+              return ListingFlags.print(context, arguments, listing.addAll(ExerciseReader.all()));
             });
   }
 
-  private static String best(List<Attempt.Scored> scores, Exercise exercise) {
+  private static String best(List<ExerciseAttempt.Scored> scores, Exercise exercise) {
     var best =
         scores.stream()
             .filter(scored -> scored.exercise().equals(exercise.name()))
-            .mapToInt(Attempt.Scored::total)
+            .mapToInt(ExerciseAttempt.Scored::total)
             .max();
     return best.isPresent() ? Integer.toString(best.getAsInt()) : "-";
   }
 
   private static Exercise find(String name) throws IOException {
-    if (Exercises.NAMES.contains(name)) {
-      return Exercises.all().get(Exercises.NAMES.indexOf(name));
+    if (ExerciseReader.NAMES.contains(name)) {
+      return ExerciseReader.all().get(ExerciseReader.NAMES.indexOf(name));
     }
     if (!Files.isRegularFile(Path.of(name))) {
       throw new UsageException(
           "unknown exercise \"%s\"; give a file, or one of %s"
-              .formatted(name, String.join(", ", Exercises.NAMES)));
+              .formatted(name, String.join(", ", ExerciseReader.NAMES)));
     }
-    return Exercises.read(name, RunCommands.text(name));
+    return ExerciseReader.read(name, ExperimentCommands.text(name));
   }
 
   /// The current exercise.
   static Exercise of(Begun begun) throws FailureException {
-    return Exercises.read(begun.exercise(), begun.source());
+    return ExerciseReader.read(begun.exercise(), begun.source());
   }
 
   private static Leaf start() {
@@ -102,7 +102,7 @@ final class ExerciseCommands {
             "[OPTIONS] EXERCISE|FILE",
             "Start an exercise in the local cluster. The trouble begins some seconds after you have"
                 + " written a prediction, or after a minute and a half without one.")
-        .words(Exercises.NAMES.toArray(String[]::new))
+        .words(ExerciseReader.NAMES.toArray(String[]::new))
         .flags(SEED)
         .examples(
             "skein chaos exercise start leader-dies", "skein chaos exercise start ./mine.yaml")
@@ -114,8 +114,8 @@ final class ExerciseCommands {
               if (obstacle.isPresent()) {
                 throw new FailureException(obstacle.get());
               }
-              var attempt = new Attempt(ClusterSelector.directory(context));
-              if (RunLock.holder(ClusterSelector.directory(context)).isPresent()) {
+              var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
+              if (ExperimentLock.holder(ClusterSelector.directory(context)).isPresent()) {
                 throw new FailureException(
                     "an experiment or exercise is under way: skein chaos status");
               }
@@ -146,7 +146,7 @@ final class ExerciseCommands {
     }
   }
 
-  private static Attempt.Told task(Exercise exercise, String victim, Lab lab) {
+  private static ExerciseAttempt.Told task(Exercise exercise, String victim, Lab lab) {
     var goal =
         exercise
             .goal()
@@ -155,23 +155,23 @@ final class ExerciseCommands {
     var customers =
         "Customers use the service \"%s\" on port %d."
             .formatted(ExerciseContext.SHOP, ExerciseContext.PORT);
-    if (new Database(lab).exists()) {
+    if (new ExerciseDatabase(lab).exists()) {
       customers +=
           "\nThe database \"%s\" is a file in a volume, served at http://localhost:%d/records."
-              .formatted(Database.NAME, Database.PORT);
+              .formatted(ExerciseDatabase.NAME, ExerciseDatabase.PORT);
     }
     var diagnosis = new StringBuilder(exercise.diagnosis().question());
     for (var i = 0; i < exercise.diagnosis().choices().size(); i++) {
       diagnosis.append("\n    %c) %s".formatted('a' + i, exercise.diagnosis().choices().get(i)));
     }
-    return new Attempt.Told(
+    return new ExerciseAttempt.Told(
         exercise.name(),
         String.join("\n\n", exercise.title(), goal, customers),
         exercise.prediction().question(),
         diagnosis.toString());
   }
 
-  private static void show(CommandContext context, Attempt.Told task) {
+  private static void show(CommandContext context, ExerciseAttempt.Told task) {
     var out = context.out();
     out.println();
     out.println(task.text());
@@ -188,7 +188,7 @@ final class ExerciseCommands {
         .examples("skein chaos exercise hint")
         .does(
             (context, arguments) -> {
-              var attempt = new Attempt(ClusterSelector.directory(context));
+              var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
               var hints = of(attempt.require()).hints();
               var given = attempt.nextHint();
               context.println(
@@ -209,19 +209,19 @@ final class ExerciseCommands {
         .does(
             (context, arguments) -> {
               var listing =
-                  new Listing<Attempt.Scored>(
+                  new Listing<ExerciseAttempt.Scored>(
                           "{{.Exercise}}\t{{.Points}}\t{{.Parts}}\t{{.At}}", "Points")
-                      .field("Exercise", Attempt.Scored::exercise)
-                      .field("Points", Attempt.Scored::total)
+                      .field("Exercise", ExerciseAttempt.Scored::exercise)
+                      .field("Points", ExerciseAttempt.Scored::total)
                       .field("Parts", ExerciseCommands::parts)
-                      .field("Seed", Attempt.Scored::seed)
+                      .field("Seed", ExerciseAttempt.Scored::seed)
                       .field("At", scored -> Instant.ofEpochMilli(scored.atMillis()).toString())
-                      .addAll(new Attempt(ClusterSelector.directory(context)).scores());
-              return Filters.print(context, arguments, listing);
+                      .addAll(new ExerciseAttempt(ClusterSelector.directory(context)).scores());
+              return ListingFlags.print(context, arguments, listing);
             });
   }
 
-  private static String parts(Attempt.Scored scored) {
+  private static String parts(ExerciseAttempt.Scored scored) {
     return scored.score().parts().stream()
         .map(part -> part.what() + " " + part.points() + "/" + part.of())
         .collect(Collectors.joining(", "));
@@ -232,10 +232,10 @@ final class ExerciseCommands {
         .does(
             (context, arguments) -> {
               var directory = ClusterSelector.directory(context);
-              var attempt = new Attempt(directory);
+              var attempt = new ExerciseAttempt(directory);
               var begun = attempt.require();
               context.interrupts().arm();
-              try (var _ = RunLock.take(directory)) {
+              try (var _ = ExperimentLock.take(directory)) {
                 new ExerciseMonitor(
                         ClusterSelector.of(context),
                         attempt,

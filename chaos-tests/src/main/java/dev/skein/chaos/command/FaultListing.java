@@ -4,8 +4,8 @@ import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Command.Leaf;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import java.util.HashMap;
 import java.util.stream.Collectors;
 
@@ -40,7 +40,7 @@ final class FaultListing {
                       .field("Summary", "WHAT HAPPENS", Fault::summary)
                       .field("Lasting", Fault::lasting)
                       .field("Missing", fault -> missing.getOrDefault(fault.name(), ""));
-              return Filters.print(context, arguments, listing.addAll(FaultCatalogue.all()));
+              return ListingFlags.print(context, arguments, listing.addAll(FaultCatalogue.all()));
             });
   }
 

@@ -7,7 +7,7 @@ import dev.skein.chaos.fault.NoTargetException;
 import dev.skein.chaos.host.HostCluster;
 import dev.skein.chaos.host.HostNode;
 import dev.skein.chaos.host.LocalHost;
-import dev.skein.chaos.lab.Member;
+import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -70,7 +70,7 @@ final class InjectCommand {
       if (!isFirst(machine.directory().resolve(DONE), arguments.text("once"))) {
         return ExitCode.SUCCESS;
       }
-      var nodes = new ArrayList<Member>(List.of(machine));
+      var nodes = new ArrayList<ChaosNode>(List.of(machine));
       arguments.texts("other").forEach(text -> nodes.add(other(text)));
       var cluster = HostCluster.told(nodes, machine.directory());
       var site =

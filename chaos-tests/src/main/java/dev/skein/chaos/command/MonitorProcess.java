@@ -29,7 +29,7 @@ final class MonitorProcess {
     lab.await(
         "the proctor runs (see " + log + ")",
         START_WITHIN,
-        () -> RunLock.holder(lab.directory()).isPresent());
+        () -> ExperimentLock.holder(lab.directory()).isPresent());
   }
 
   /// Waits until the process has undone its faults and ended.
@@ -38,7 +38,9 @@ final class MonitorProcess {
   static boolean awaitEnd(Lab lab) throws IOException {
     try {
       lab.await(
-          "the proctor has ended", END_WITHIN, () -> RunLock.holder(lab.directory()).isEmpty());
+          "the proctor has ended",
+          END_WITHIN,
+          () -> ExperimentLock.holder(lab.directory()).isEmpty());
       return true;
     } catch (IOException e) {
       return false;

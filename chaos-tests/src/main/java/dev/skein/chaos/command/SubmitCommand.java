@@ -1,16 +1,16 @@
 package dev.skein.chaos.command;
 
-import dev.skein.chaos.exercise.Attempt;
-import dev.skein.chaos.exercise.Attempt.Begun;
-import dev.skein.chaos.exercise.Attempt.Scored;
-import dev.skein.chaos.exercise.Attempt.Seen;
 import dev.skein.chaos.exercise.ClusterHealth;
 import dev.skein.chaos.exercise.CustomerData;
-import dev.skein.chaos.exercise.Database;
 import dev.skein.chaos.exercise.Exercise;
+import dev.skein.chaos.exercise.ExerciseAttempt;
+import dev.skein.chaos.exercise.ExerciseAttempt.Begun;
+import dev.skein.chaos.exercise.ExerciseAttempt.Scored;
+import dev.skein.chaos.exercise.ExerciseAttempt.Seen;
 import dev.skein.chaos.exercise.ExerciseContext;
-import dev.skein.chaos.exercise.Score;
-import dev.skein.chaos.exercise.Score.Evidence;
+import dev.skein.chaos.exercise.ExerciseDatabase;
+import dev.skein.chaos.exercise.ExerciseScore;
+import dev.skein.chaos.exercise.ExerciseScore.Evidence;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.cli.format.Table;
 import dev.skein.cli.framework.Arguments;
@@ -57,7 +57,7 @@ final class SubmitCommand {
             "skein chaos exercise submit --give-up")
         .does(
             (context, arguments) -> {
-              var attempt = new Attempt(ClusterSelector.directory(context));
+              var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
               var begun = attempt.require();
               var prediction = arguments.get("predict", Double.class);
               if (prediction != null) {
@@ -74,7 +74,7 @@ final class SubmitCommand {
   }
 
   private static int submit(
-      CommandContext context, Arguments arguments, Attempt attempt, Begun begun)
+      CommandContext context, Arguments arguments, ExerciseAttempt attempt, Begun begun)
       throws IOException {
     var lab = ClusterSelector.of(context);
     var exercise = ExerciseCommands.of(begun);
@@ -100,7 +100,7 @@ final class SubmitCommand {
     var mistake = attempt.mistake();
     var solved = left.isEmpty() && mistake.isEmpty();
     var kept = CustomerData.kept(lab);
-    var database = new Database(lab);
+    var database = new ExerciseDatabase(lab);
     var lostRecords = database.lost();
     var answer = arguments.text("diagnosis");
     var evidence =
@@ -117,7 +117,7 @@ final class SubmitCommand {
             attempt.prediction(),
             measured(exercise, last, lostRecords),
             answer != null && exercise.diagnosis().isRight(answer, last.victim()));
-    var score = Score.of(evidence);
+    var score = ExerciseScore.of(evidence);
     attempt.score(new Scored(exercise.name(), begun.seed(), now, score.total(), score));
     var result =
         mistake.map("Failed: %s.\n\n"::formatted).orElse("")
@@ -126,7 +126,7 @@ final class SubmitCommand {
                 last,
                 score,
                 database.exists() ? database.debriefing(lostRecords) + "\n" : "");
-    attempt.tell(new Attempt.Told(exercise.name(), result.strip(), "", ""));
+    attempt.tell(new ExerciseAttempt.Told(exercise.name(), result.strip(), "", ""));
     attempt.end();
     context.out().print(result);
     if (kept.isEmpty()) {
@@ -181,7 +181,7 @@ final class SubmitCommand {
     };
   }
 
-  private static String result(Exercise exercise, Seen seen, Score score, String records) {
+  private static String result(Exercise exercise, Seen seen, ExerciseScore score, String records) {
     var text = new StringWriter();
     var out = new PrintWriter(text);
     out.println("%d of 100 points".formatted(score.total()));

@@ -1,6 +1,6 @@
 package dev.skein.chaos.exercise;
 
-import dev.skein.chaos.exercise.Attempt.Seen;
+import dev.skein.chaos.exercise.ExerciseAttempt.Seen;
 import dev.skein.chaos.lab.Lab;
 import java.io.IOException;
 import java.time.Duration;
@@ -43,6 +43,6 @@ public final class CustomerData {
   public static void leave(Lab lab) throws IOException {
     lab.remove(ExerciseContext.SHOP);
     lab.remove(WriteProbe.OBJECT);
-    new Database(lab).remove();
+    new ExerciseDatabase(lab).remove();
   }
 }

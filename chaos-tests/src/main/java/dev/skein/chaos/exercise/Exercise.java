@@ -29,15 +29,15 @@ public record Exercise(
     List<String> hints,
     String explanation,
     Duration par,
-    Scenario plot,
-    Goals goals,
+    ExerciseScenario plot,
+    ExerciseGoals goals,
     String source) {
 
   /// Why it can't be done on this machine; empty if it can.
   ///
   /// @param isIsolated whether the cluster's nodes are isolated
   public Optional<String> obstacle(boolean isIsolated) {
-    var install = Database.missingPackages().filter(_ -> plot.database());
+    var install = ExerciseDatabase.missingPackages().filter(_ -> plot.database());
     if (!isolated || (isIsolated && install.isEmpty())) {
       return Optional.empty();
     }

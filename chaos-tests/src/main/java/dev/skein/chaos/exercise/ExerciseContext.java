@@ -5,12 +5,12 @@ import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.client.BackupFile;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
 import dev.skein.model.RealTime;
@@ -96,11 +96,11 @@ public final class ExerciseContext {
   void openShop(int replicas) throws IOException {
     lab.remove(SHOP);
     lab.create(shop(replicas, RELEASE, "pause"));
-    lab.await(Condition.converged(SHOP), PATIENCE);
+    lab.await(ClusterCondition.converged(SHOP), PATIENCE);
   }
 
   private static JsonObject shop(int replicas, List<String> command, String failureAction) {
-    return ProcessService.of(SHOP, replicas, command)
+    return ProcessServiceSpec.of(SHOP, replicas, command)
         .restartDelay(Duration.ofSeconds(1))
         .publish(PORT)
         .with(
@@ -171,7 +171,7 @@ public final class ExerciseContext {
   /// Backs the database up, and destroys the affected node a while later. When the exercise is
   /// over, an empty node takes its place.
   void destroyDatabase() throws IOException, InterruptedException {
-    var database = new Database(lab);
+    var database = new ExerciseDatabase(lab);
     database.backUp();
     sleep(Duration.ofSeconds(10), Duration.ofSeconds(10));
     if (!isOver()) {

@@ -1,7 +1,7 @@
 package dev.skein.chaos.exercise;
 
-import dev.skein.chaos.exercise.Attempt.Begun;
-import dev.skein.chaos.exercise.Attempt.Seen;
+import dev.skein.chaos.exercise.ExerciseAttempt.Begun;
+import dev.skein.chaos.exercise.ExerciseAttempt.Seen;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.cli.framework.Interrupts;
@@ -28,7 +28,7 @@ public final class ExerciseMonitor {
   private static final Duration STRIKE_END = Duration.ofSeconds(90);
 
   private final Lab lab;
-  private final Attempt attempt;
+  private final ExerciseAttempt attempt;
   private final Begun begun;
   private final Exercise exercise;
   private final Interrupts interrupts;
@@ -44,7 +44,7 @@ public final class ExerciseMonitor {
 
   public ExerciseMonitor(
       Lab lab,
-      Attempt attempt,
+      ExerciseAttempt attempt,
       Begun begun,
       Exercise exercise,
       Interrupts interrupts,
@@ -66,8 +66,11 @@ public final class ExerciseMonitor {
     var begin = nanoTime.getAsLong();
     orders.create();
     orders.start(scene.ordering());
-    if (new Database(lab).exists()) {
-      Thread.ofPlatform().daemon().name("records").start(() -> new Database(lab).write(scene));
+    if (new ExerciseDatabase(lab).exists()) {
+      Thread.ofPlatform()
+          .daemon()
+          .name("records")
+          .start(() -> new ExerciseDatabase(lab).write(scene));
     }
     // Without steps, the participant may reach the goal before the trouble would begin.
     var troubled = exercise.plot().steps().isEmpty() && !unmet().isEmpty();

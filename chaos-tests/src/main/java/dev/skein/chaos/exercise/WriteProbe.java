@@ -4,7 +4,7 @@ import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.client.ApiException;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
@@ -42,7 +42,7 @@ final class WriteProbe implements AutoCloseable {
   /// Creates the object, in place of any old one.
   void create() throws IOException {
     lab.remove(OBJECT);
-    lab.create(ProcessService.counter(OBJECT, 0));
+    lab.create(ProcessServiceSpec.counter(OBJECT, 0));
   }
 
   /// @param ordering held during each write
@@ -95,7 +95,7 @@ final class WriteProbe implements AutoCloseable {
       var version = Json.number(now, "Version.Index", 0);
       client.post(
           "/services/%s/update?version=%d".formatted(OBJECT, version),
-          ProcessService.counter(OBJECT, value));
+          ProcessServiceSpec.counter(OBJECT, value));
       return true;
     }
   }

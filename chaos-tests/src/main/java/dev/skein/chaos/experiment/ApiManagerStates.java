@@ -2,9 +2,9 @@ package dev.skein.chaos.experiment;
 
 import com.google.gson.JsonElement;
 import dev.skein.chaos.experiment.QuorumGuard.Voter;
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.workload.ManagerEndpoint;
-import dev.skein.chaos.workload.Observer;
+import dev.skein.chaos.workload.ManagerObserver;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -14,7 +14,7 @@ import java.util.Set;
 
 /// Reads the managers' states through the cluster's API: its view of all managers, and the applied
 /// index of each manager that can be asked. Thread-safe.
-record ApiManagerStates(Cluster cluster) implements QuorumGuard.VoterSource {
+record ApiManagerStates(ChaosCluster cluster) implements QuorumGuard.VoterSource {
 
   private static final int ANSWER_SECONDS = 3;
 
@@ -53,7 +53,7 @@ record ApiManagerStates(Cluster cluster) implements QuorumGuard.VoterSource {
   private static OptionalLong index(ManagerEndpoint manager) {
     try {
       // This call needs no clock.
-      return OptionalLong.of(new Observer(manager, ANSWER_SECONDS, () -> 0).copy().index());
+      return OptionalLong.of(new ManagerObserver(manager, ANSWER_SECONDS, () -> 0).copy().index());
     } catch (IOException e) {
       return OptionalLong.empty();
     }

@@ -1,11 +1,11 @@
 package dev.skein.chaos.experiment;
 
-import dev.skein.chaos.history.History;
-import dev.skein.chaos.history.Operation;
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.history.OperationHistory;
+import dev.skein.chaos.history.RecordedOperation;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
@@ -14,21 +14,21 @@ import java.util.function.LongSupplier;
 
 /// The load on a cluster during an experiment: clients whose operations are recorded, and services
 /// with tasks.
-record ExperimentLoad(WorkloadSettings settings, History history, Workload workload)
+record ExperimentLoad(WorkloadSettings settings, OperationHistory history, Workload workload)
     implements AutoCloseable {
 
   private static final int ANSWER_SECONDS = 3;
 
   /// Creates the services and starts the clients, after removing the remains of an aborted run.
   static ExperimentLoad start(
-      Cluster cluster, Experiment experiment, History history, LongSupplier nanoTime)
+      ChaosCluster cluster, Experiment experiment, OperationHistory history, LongSupplier nanoTime)
       throws IOException {
     removeAll(cluster);
     var plan = experiment.workload();
     for (var i = 1; i <= plan.services(); i++) {
       cluster.create(
-          ProcessService.sleeping(services(cluster) + i, plan.replicas())
-              .label(Cluster.LABEL, "service")
+          ProcessServiceSpec.sleeping(services(cluster) + i, plan.replicas())
+              .label(ChaosCluster.LABEL, "service")
               .restartDelay(Duration.ofMillis(500))
               .spec());
     }
@@ -45,12 +45,12 @@ record ExperimentLoad(WorkloadSettings settings, History history, Workload workl
   }
 
   /// The name prefix of the services with tasks.
-  static String services(Cluster cluster) {
+  static String services(ChaosCluster cluster) {
     return cluster.prefix() + "service-";
   }
 
   /// Removes all services of experiments that have this cluster's prefix.
-  static void removeAll(Cluster cluster) throws IOException {
+  static void removeAll(ChaosCluster cluster) throws IOException {
     for (var service : cluster.experimentServices(cluster.prefix())) {
       cluster.remove(Json.text(service, "ID"));
     }
@@ -59,7 +59,7 @@ record ExperimentLoad(WorkloadSettings settings, History history, Workload workl
   /// Latencies of the acknowledged writes since a time, in nanoseconds, ascending.
   List<Long> writesSince(long nanos) {
     return history.operations().stream()
-        .filter(Operation::isAcknowledgedChange)
+        .filter(RecordedOperation::isAcknowledgedChange)
         .filter(operation -> operation.invokedNanos() - nanos >= 0)
         .map(operation -> operation.returnedNanos() - operation.invokedNanos())
         .sorted()

@@ -2,7 +2,7 @@ package dev.skein.chaos.experiment;
 
 import dev.skein.chaos.experiment.Experiment.Step;
 import dev.skein.chaos.fault.Fault;
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -53,7 +53,7 @@ public record ExperimentPlan(List<Entry> entries, List<String> refusals) {
   public record Event(Duration at, boolean begins, Entry entry) {}
 
   /// The cluster's nodes as they are before a run.
-  public static List<Member> members(Cluster cluster, LongSupplier nanoTime) {
+  public static List<Member> members(ChaosCluster cluster, LongSupplier nanoTime) {
     var hurt = QuorumGuard.hurt(cluster, nanoTime);
     var members = new ArrayList<Member>();
     for (var node : cluster.nodes()) {

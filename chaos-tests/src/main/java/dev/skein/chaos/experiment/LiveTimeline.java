@@ -1,6 +1,6 @@
 package dev.skein.chaos.experiment;
 
-import dev.skein.chaos.experiment.RunRecord.Bar;
+import dev.skein.chaos.experiment.ExperimentRecord.Bar;
 import java.util.ArrayList;
 import java.util.List;
 

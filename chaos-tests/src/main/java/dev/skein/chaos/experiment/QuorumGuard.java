@@ -1,7 +1,7 @@
 package dev.skein.chaos.experiment;
 
-import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Member;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ChaosNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -78,7 +78,7 @@ final class QuorumGuard {
   ///
   /// @param index managers that have not reached this index don't count
   /// @return why the node may not be hurt now; empty if it is marked
-  synchronized Optional<String> take(Member node, long index) {
+  synchronized Optional<String> take(ChaosNode node, long index) {
     var refusal = guarded ? refusal(node, index) : Optional.<String>empty();
     if (refusal.isEmpty()) {
       hurt.merge(node.name(), 1, Integer::sum);
@@ -86,7 +86,7 @@ final class QuorumGuard {
     return refusal;
   }
 
-  private Optional<String> refusal(Member node, long index) {
+  private Optional<String> refusal(ChaosNode node, long index) {
     List<Voter> voters;
     try {
       voters = voterSource.voters(hurt.keySet());
@@ -144,14 +144,14 @@ final class QuorumGuard {
   }
 
   /// Undoes one [#take] of a node.
-  synchronized void give(Member node) {
+  synchronized void give(ChaosNode node) {
     hurt.computeIfPresent(node.name(), (_, count) -> count > 1 ? count - 1 : null);
     endedNanos.put(node.name(), nanoTime.getAsLong());
   }
 
   /// The managers that are unhealthy before a run, each with its problem. Waits a little for
   /// managers that are recovering. If none answers, all are unhealthy.
-  static Map<String, String> hurt(Cluster cluster, LongSupplier nanoTime) {
+  static Map<String, String> hurt(ChaosCluster cluster, LongSupplier nanoTime) {
     var quorum = new QuorumGuard(new ApiManagerStates(cluster), true, nanoTime);
     var limit = nanoTime.getAsLong() + START_WITHIN.toNanos();
     var index = quorum.highest();
@@ -164,12 +164,12 @@ final class QuorumGuard {
     }
   }
 
-  private synchronized Map<String, String> now(Cluster cluster, long index) {
+  private synchronized Map<String, String> now(ChaosCluster cluster, long index) {
     try {
       return troubles(voterSource.voters(Set.of()), index);
     } catch (IOException e) {
       return cluster.managers().stream()
-          .map(Member::name)
+          .map(ChaosNode::name)
           .collect(Collectors.toMap(name -> name, name -> name + ": " + e.getMessage()));
     }
   }

@@ -21,11 +21,11 @@ final class ReportChart {
       List.of(1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_800);
   private static final int TICKS_MAX = 14;
 
-  private final RunRecord run;
+  private final ExperimentRecord run;
   private final StringBuilder out = new StringBuilder(20_000);
   private int y = TOP;
 
-  ReportChart(RunRecord run) {
+  ReportChart(ExperimentRecord run) {
     this.run = run;
   }
 
@@ -73,7 +73,7 @@ final class ReportChart {
     add("</g>");
   }
 
-  private void fault(RunRecord.Bar bar) {
+  private void fault(ExperimentRecord.Bar bar) {
     label(bar.fault() + (bar.node().isEmpty() ? "" : " " + bar.node()));
     if (bar.beginMillis() < 0) {
       write("skipped", LEFT + 6, y + LANE - 8, bar.state());
@@ -95,7 +95,8 @@ final class ReportChart {
 
   private void leaders() {
     label("leader and term");
-    var order = run.leaders().stream().map(RunRecord.Lead::node).distinct().sorted().toList();
+    var order =
+        run.leaders().stream().map(ExperimentRecord.Lead::node).distinct().sorted().toList();
     for (var i = 0; i < run.leaders().size(); i++) {
       var lead = run.leaders().get(i);
       var to =
@@ -121,7 +122,9 @@ final class ReportChart {
 
   private void latency() {
     var max =
-        Math.max(1, run.writes().stream().mapToDouble(RunRecord.Second::p99Millis).max().orElse(1));
+        Math.max(
+            1,
+            run.writes().stream().mapToDouble(ExperimentRecord.Second::p99Millis).max().orElse(1));
     // A logarithmic scale: otherwise a second without a leader would hide everything else.
     var decades = (int) Math.max(1, Math.ceil(Math.log10(max)));
     for (var i = 0; i <= decades; i++) {

@@ -1,6 +1,6 @@
 package dev.skein.chaos.experiment;
 
-import dev.skein.chaos.experiment.RunRecord.Judged;
+import dev.skein.chaos.experiment.ExperimentRecord.Judged;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -16,11 +16,11 @@ public final class ReportPage {
   private ReportPage() {}
 
   /// The page.
-  public static String of(RunRecord run) {
+  public static String of(ExperimentRecord run) {
     return frame()
         .replace("@TITLE@", text(run.title()))
         .replace("@OUTCOME@", run.outcome().name())
-        .replace("@CLASS@", run.outcome() == RunRecord.Outcome.PASSED ? "held" : "violated")
+        .replace("@CLASS@", run.outcome() == ExperimentRecord.Outcome.PASSED ? "held" : "violated")
         .replace("@WHY@", text(run.why()))
         .replace("@FIGURES@", figures(run))
         .replace("@CHART@", new ReportChart(run).svg())
@@ -48,8 +48,8 @@ public final class ReportPage {
         .replace("@", "&#64;");
   }
 
-  private static String figures(RunRecord run) {
-    var unknown = run.writes().stream().mapToInt(RunRecord.Second::unknown).sum();
+  private static String figures(ExperimentRecord run) {
+    var unknown = run.writes().stream().mapToInt(ExperimentRecord.Second::unknown).sum();
     return figure("operations acknowledged", "%,d".formatted(run.acknowledged()))
         + figure("writes of unknown outcome", "%,d".formatted(unknown))
         + figure("longest write gap", seconds(run.writeGapMillis()))
@@ -70,7 +70,7 @@ public final class ReportPage {
     return millis < 1_000 ? millis + " ms" : String.format(Locale.ROOT, "%.1f s", millis / 1000.0);
   }
 
-  private static String faults(RunRecord run) {
+  private static String faults(ExperimentRecord run) {
     var rows = new StringBuilder();
     for (var bar : run.faults()) {
       rows.append(
@@ -89,7 +89,7 @@ public final class ReportPage {
     return rows.toString();
   }
 
-  private static String verdicts(RunRecord run) {
+  private static String verdicts(ExperimentRecord run) {
     var rows = new StringBuilder();
     for (Judged judged : run.verdicts()) {
       rows.append(
@@ -105,7 +105,7 @@ public final class ReportPage {
         : rows.toString();
   }
 
-  private static String timeline(RunRecord run) {
+  private static String timeline(ExperimentRecord run) {
     var rows = new StringBuilder();
     for (var said : run.lines()) {
       rows.append(

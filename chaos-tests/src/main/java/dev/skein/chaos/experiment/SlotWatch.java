@@ -1,10 +1,10 @@
 package dev.skein.chaos.experiment;
 
 import dev.skein.chaos.check.ClusterSnapshot;
-import dev.skein.chaos.check.SlotUniqueness;
+import dev.skein.chaos.check.UniqueSlotsCheck;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.experiment.Experiment.Step;
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.workload.RunningTasks;
 import java.io.IOException;
@@ -30,17 +30,17 @@ final class SlotWatch {
   private static final String OVERLAP = "longest-overlap-ms";
 
   private final Optional<Processes> processes;
-  private final SlotUniqueness slots;
+  private final UniqueSlotsCheck slots;
 
   /// @param processes finds the tasks that really run; empty if that is impossible
   /// @param overlapMax how long two tasks of a slot may run together
   SlotWatch(Optional<Processes> processes, Duration overlapMax) {
     this.processes = processes;
-    this.slots = new SlotUniqueness(overlapMax);
+    this.slots = new UniqueSlotsCheck(overlapMax);
   }
 
   /// A watch for an experiment with these steps.
-  static SlotWatch of(Cluster cluster, List<Step> method) {
+  static SlotWatch of(ChaosCluster cluster, List<Step> method) {
     return new SlotWatch(
         cluster instanceof Lab ? Optional.of(RunningTasks::ids) : Optional.empty(),
         OVERLAP_MAX.plus(longestTrouble(method)));

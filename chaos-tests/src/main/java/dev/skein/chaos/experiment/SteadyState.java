@@ -3,7 +3,7 @@ package dev.skein.chaos.experiment;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.experiment.Experiment.Hypothesis;
 import dev.skein.chaos.experiment.Experiment.Probe;
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.MeshProbe;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,14 +20,14 @@ final class SteadyState implements AutoCloseable {
 
   private final List<Hypothesis> hypotheses;
   private final ExperimentLoad load;
-  private final RunMonitor watching;
+  private final ExperimentMonitor watching;
   private final Map<Integer, MeshProbe> meshes = new HashMap<>();
 
   SteadyState(
-      Cluster cluster,
+      ChaosCluster cluster,
       List<Hypothesis> hypotheses,
       ExperimentLoad load,
-      RunMonitor watching,
+      ExperimentMonitor watching,
       LongSupplier nanoTime) {
     this.hypotheses = hypotheses;
     this.load = load;

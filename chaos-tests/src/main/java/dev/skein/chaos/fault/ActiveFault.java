@@ -3,7 +3,7 @@ package dev.skein.chaos.fault;
 import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessStamp;
 import java.io.IOException;
@@ -47,7 +47,7 @@ public record ActiveFault(
   }
 
   /// The file for a fault in force. Creates its directory.
-  static Path file(Cluster cluster, String name) throws IOException {
+  static Path file(ChaosCluster cluster, String name) throws IOException {
     return Files.createDirectories(cluster.directory().resolve(DIRECTORY)).resolve(name + ENDING);
   }
 
@@ -59,7 +59,7 @@ public record ActiveFault(
   }
 
   /// All faults in force, oldest first. Removes the files of dead processes.
-  public static List<Found> all(Cluster cluster) throws IOException {
+  public static List<Found> all(ChaosCluster cluster) throws IOException {
     var directory = cluster.directory().resolve(DIRECTORY);
     var found = new ArrayList<Found>();
     if (Files.isDirectory(directory)) {

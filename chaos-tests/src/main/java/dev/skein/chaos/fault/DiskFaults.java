@@ -2,7 +2,7 @@ package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
 import dev.skein.chaos.lab.DetachedShell;
-import dev.skein.chaos.lab.Disk;
+import dev.skein.chaos.lab.LabDisk;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.SyscallInjector;
 import dev.skein.host.process.Programs;
@@ -95,16 +95,16 @@ final class DiskFaults {
     }
     undo.add(target.startCommand());
     target.arm(undo);
-    Disk.fill(file);
+    LabDisk.fill(file);
     // A manager's log has allocated some megabytes ahead, which would last for a while: take them
     // too.
     node.whileHeld(
         () -> {
           for (var log : openLogs(node)) {
-            Disk.giveBack(log);
+            LabDisk.giveBack(log);
           }
         });
-    Disk.fill(file);
+    LabDisk.fill(file);
     return () -> {
       Files.deleteIfExists(file);
       target.restart();

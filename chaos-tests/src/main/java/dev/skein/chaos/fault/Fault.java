@@ -1,6 +1,6 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.FaultableHost;
 import java.io.IOException;
 import java.util.List;
@@ -68,7 +68,7 @@ public record Fault(
   }
 
   /// Why the fault can't be injected in a cluster, as far as this process can tell.
-  public Optional<String> unsupported(Cluster cluster) {
+  public Optional<String> unsupported(ChaosCluster cluster) {
     return needs.stream().flatMap(need -> need.missing(cluster).stream()).findFirst();
   }
 

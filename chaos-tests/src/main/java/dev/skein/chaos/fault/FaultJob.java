@@ -2,13 +2,13 @@ package dev.skein.chaos.fault;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Condition;
-import dev.skein.chaos.lab.Member;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ChaosNode;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.model.RealTime;
 import java.io.IOException;
@@ -27,13 +27,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 public final class FaultJob {
 
   /// Label with the fault's name.
-  public static final String FAULT = Cluster.LABEL + ".fault";
+  public static final String FAULT = ChaosCluster.LABEL + ".fault";
 
   /// Label with the affected node.
-  public static final String NODE = Cluster.LABEL + ".node";
+  public static final String NODE = ChaosCluster.LABEL + ".node";
 
   /// Label with the fault's options.
-  public static final String OPTIONS = Cluster.LABEL + ".options";
+  public static final String OPTIONS = ChaosCluster.LABEL + ".options";
 
   /// Exit code of a task that found nothing to act on.
   public static final int NOT_NOW_CODE = 69;
@@ -53,12 +53,12 @@ public final class FaultJob {
       Set.of("complete", "shutdown", "failed", "rejected", "remove", "orphaned");
   private static final AtomicInteger COUNT = new AtomicInteger();
 
-  private final Cluster cluster;
-  private final Member node;
+  private final ChaosCluster cluster;
+  private final ChaosNode node;
   private final String name;
   private final long endNanos;
 
-  private FaultJob(Cluster cluster, Member node, String name, Duration lasts) {
+  private FaultJob(ChaosCluster cluster, ChaosNode node, String name, Duration lasts) {
     this.cluster = cluster;
     this.node = node;
     this.name = name;
@@ -82,12 +82,12 @@ public final class FaultJob {
   }
 
   private static JsonObject spec(String name, Fault fault, FaultTarget target) {
-    var service = ProcessService.of(name, 1, command(name, fault, target));
+    var service = ProcessServiceSpec.of(name, 1, command(name, fault, target));
     service.spec().remove("Mode");
     return service
         .with("Mode.ReplicatedJob", "{MaxConcurrent: 1, TotalCompletions: 1}")
         .with("TaskTemplate.RestartPolicy", "{Condition: none}")
-        .label(Cluster.LABEL, "fault")
+        .label(ChaosCluster.LABEL, "fault")
         .label(FAULT, fault.name())
         .label(NODE, target.member().name())
         .label(OPTIONS, target.options().toString())
@@ -158,9 +158,10 @@ public final class FaultJob {
     return ApiException.unlessMissing(() -> cluster.list(query).asList()).orElse(List.of());
   }
 
-  private void await(String what, Duration within, Condition.Check check) throws IOException {
+  private void await(String what, Duration within, ClusterCondition.Check check)
+      throws IOException {
     var goal = "the fault carried by %s to %s %s".formatted(name, node.name(), what);
-    cluster.await(new Condition(goal, check), within);
+    cluster.await(new ClusterCondition(goal, check), within);
   }
 
   /// Describes a task that has not ended or, unless `over`, has not begun; empty if there is none.

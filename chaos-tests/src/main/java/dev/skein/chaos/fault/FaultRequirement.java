@@ -1,6 +1,6 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.DelayLine;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
@@ -30,7 +30,7 @@ public enum FaultRequirement {
   CLOCK;
 
   /// Returns the missing requirement and how to meet it, or empty if nothing is missing.
-  Optional<String> missing(Cluster cluster) {
+  Optional<String> missing(ChaosCluster cluster) {
     if (!(cluster instanceof Lab lab)) {
       // Another host checks its packet filter when the fault is injected.
       return unless(this == PROCESS || this == FILTER, "only for the local cluster: skein dev up");

@@ -1,10 +1,10 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.chaos.lab.FaultableHost;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
-import dev.skein.chaos.lab.Member;
 import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.time.Duration;
@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 /// @param armed the dead-man process, once it is started
 @RealTime
 public record FaultTarget(
-    Cluster cluster,
-    Member member,
+    ChaosCluster cluster,
+    ChaosNode member,
     Map<String, String> options,
     Duration lasts,
     Duration deadman,
@@ -41,8 +41,8 @@ public record FaultTarget(
 
   /// A site for any fault, which lasts until it is ended.
   public FaultTarget(
-      Cluster cluster,
-      Member member,
+      ChaosCluster cluster,
+      ChaosNode member,
       Map<String, String> options,
       Duration deadman,
       RandomGenerator random) {
@@ -90,7 +90,7 @@ public record FaultTarget(
   }
 
   /// All other nodes.
-  List<? extends Member> others() {
+  List<? extends ChaosNode> others() {
     return cluster.nodes().stream().filter(other -> !other.equals(member)).toList();
   }
 

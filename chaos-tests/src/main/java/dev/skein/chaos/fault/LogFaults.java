@@ -1,6 +1,6 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.lab.Disk;
+import dev.skein.chaos.lab.LabDisk;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.model.AtomicFile;
 import java.io.IOException;
@@ -97,7 +97,7 @@ final class LogFaults {
     Files.copy(file, half, StandardCopyOption.REPLACE_EXISTING);
     AtomicFile.rename(half, kept);
     try (var access = new RandomAccessFile(file.toFile(), "rw")) {
-      damage.to(access, Disk.used(access), target);
+      damage.to(access, LabDisk.used(access), target);
     }
     node.launch();
     return () -> {

@@ -1,7 +1,7 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Member;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.chaos.workload.ManagerEndpoint.Question;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
@@ -65,7 +65,7 @@ final class MemberFaults {
   }
 
   /// Sets a field of a node's specification.
-  private static void set(Cluster cluster, Member node, String field, String value)
+  private static void set(ChaosCluster cluster, ChaosNode node, String field, String value)
       throws IOException {
     insist(
         cluster,
@@ -80,7 +80,8 @@ final class MemberFaults {
   }
 
   /// Sets a node's role, and waits until its daemon has adopted it.
-  private static void setRole(Cluster cluster, Member node, String role) throws IOException {
+  private static void setRole(ChaosCluster cluster, ChaosNode node, String role)
+      throws IOException {
     set(cluster, node, "Role", role);
     cluster.await(
         node.name() + " is a " + role,
@@ -97,7 +98,8 @@ final class MemberFaults {
   }
 
   /// Repeats a request until a manager accepts it.
-  private static void insist(Cluster cluster, String goal, Question<?> request) throws IOException {
+  private static void insist(ChaosCluster cluster, String goal, Question<?> request)
+      throws IOException {
     cluster.await(goal, PATIENCE, () -> cluster.ask(request) != null);
   }
 }

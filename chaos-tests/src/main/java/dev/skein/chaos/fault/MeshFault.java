@@ -2,7 +2,7 @@ package dev.skein.chaos.fault;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.net.Socket;
@@ -34,7 +34,7 @@ final class MeshFault {
     var name = cluster.prefix() + "mesh-flush";
     var deadman = target.arm(List.of(cluster.command(target.member(), "service", "rm", name)));
     cluster.create(
-        ProcessService.of(name, 1, List.of("skein", "whoami"))
+        ProcessServiceSpec.of(name, 1, List.of("skein", "whoami"))
             .with("TaskTemplate", "{Networks: [{Target: bridge}]}")
             .stopGrace(Duration.ofSeconds(1))
             .publish(target.number("port"))

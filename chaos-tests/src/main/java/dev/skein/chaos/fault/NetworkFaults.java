@@ -1,9 +1,9 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
+import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.chaos.lab.DelayLine;
-import dev.skein.chaos.lab.Member;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -131,7 +131,7 @@ final class NetworkFaults {
                     peers.equals("all")
                         || peers.equals(other.isManager() ? "managers" : "workers")
                         || named.contains(other.name()))
-            .map(Member::address)
+            .map(ChaosNode::address)
             .collect(Collectors.joining(", "));
     if (addresses.isEmpty()) {
       throw new NoTargetException(
@@ -201,14 +201,14 @@ final class NetworkFaults {
         target.arm(
             List.of(
                 ip(hub, "link delete " + tap),
-                ip(hub, "link set " + link + " master " + Isolation.BRIDGE + " arp on")));
+                ip(hub, "link set " + link + " master " + NodeIsolation.BRIDGE + " arp on")));
     var delay = Duration.ofMillis(target.number("ms"));
     var jitter = Duration.ofMillis(Math.min(target.number("jitter"), target.number("ms")));
     var line = DelayLine.open(network, link, tap, delay, jitter, target.random());
     try {
       // Without ARP: otherwise the link answers for the bridge's address, bypassing the line.
       Programs.output(ip(hub, "link set " + link + " nomaster arp off"));
-      Programs.output(ip(hub, "link set " + tap + " master " + Isolation.BRIDGE + " up"));
+      Programs.output(ip(hub, "link set " + tap + " master " + NodeIsolation.BRIDGE + " up"));
     } catch (IOException | RuntimeException | Error e) {
       line.close();
       throw e;

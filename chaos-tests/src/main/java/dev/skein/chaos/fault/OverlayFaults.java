@@ -1,8 +1,8 @@
 package dev.skein.chaos.fault;
 
 import com.google.gson.JsonObject;
-import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.cli.client.ProbeNetwork;
 import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
@@ -71,7 +71,7 @@ final class OverlayFaults {
     }
     this.target = target;
     trial = new ProbeNetwork("chaos-overlay-%08x".formatted(target.random().nextInt()));
-    try (var client = target.node().client(Cluster.ANSWER_SECONDS)) {
+    try (var client = target.node().client(ChaosCluster.ANSWER_SECONDS)) {
       directory = Underlay.NODES.resolve(Json.text(client.object("/info"), "Swarm.NodeID"));
     }
     bridges = new Namespace(directory.resolve("switch"));
@@ -147,11 +147,12 @@ final class OverlayFaults {
   private void awaitTraffic() throws IOException {
     target
         .lab()
-        .await(new Condition("the overlay network carries packets", _ -> silence()), PATIENCE);
+        .await(
+            new ClusterCondition("the overlay network carries packets", _ -> silence()), PATIENCE);
   }
 
   private Optional<String> silence() throws IOException {
-    try (var client = target.node().client(Cluster.ANSWER_SECONDS)) {
+    try (var client = target.node().client(ChaosCluster.ANSWER_SECONDS)) {
       var findings = ProbeNetwork.findings(client);
       var own = trial.own(findings);
       return !own.isEmpty() && own.stream().allMatch(each -> each.getPassed())

@@ -8,7 +8,7 @@ import dev.skein.cli.format.Json;
 final class HistoryLine {
   private HistoryLine() {}
 
-  static String of(Operation operation) {
+  static String of(RecordedOperation operation) {
     var json = new JsonObject();
     json.addProperty("client", operation.client());
     json.addProperty("key", operation.key());
@@ -29,7 +29,7 @@ final class HistoryLine {
       json.addProperty("index", operation.index());
     }
     json.addProperty("invoked", operation.invokedNanos());
-    if (operation.returnedNanos() != Operation.NEVER) {
+    if (operation.returnedNanos() != RecordedOperation.NEVER) {
       json.addProperty("returned", operation.returnedNanos());
     }
     json.addProperty("manager", operation.manager());

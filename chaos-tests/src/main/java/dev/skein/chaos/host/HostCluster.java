@@ -1,8 +1,8 @@
 package dev.skein.chaos.host;
 
 import com.google.gson.JsonElement;
-import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Member;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.chaos.workload.ManagerEndpoint;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
@@ -20,11 +20,11 @@ import java.util.stream.Collectors;
 /// The list of nodes is fixed at the start. Thread-safe.
 public record HostCluster(
     List<ManagerEndpoint> entries,
-    List<? extends Member> nodes,
+    List<? extends ChaosNode> nodes,
     String prefix,
     Path directory,
     String launcher)
-    implements Cluster {
+    implements ChaosCluster {
 
   private static final int LOOK_SECONDS = 3;
 
@@ -82,7 +82,7 @@ public record HostCluster(
   }
 
   /// The cluster as described to a process on one of its nodes, which can't ask the managers.
-  public static HostCluster told(List<? extends Member> nodes, Path directory) {
+  public static HostCluster told(List<? extends ChaosNode> nodes, Path directory) {
     return new HostCluster(List.of(), nodes, "chaos-", directory, "skein");
   }
 
@@ -115,14 +115,14 @@ public record HostCluster(
   }
 
   @Override
-  public Optional<? extends Member> findLeader() {
+  public Optional<? extends ChaosNode> findLeader() {
     return ManagerEndpoint.findLeader(entries, LOOK_SECONDS)
         .map(leader -> Json.text(leader, "ID"))
         .flatMap(id -> nodes.stream().filter(node -> node.id().equals(id)).findFirst());
   }
 
   @Override
-  public List<String> command(Member except, String... words) {
+  public List<String> command(ChaosNode except, String... words) {
     var entry =
         entries.stream()
             .filter(each -> !each.name().equals(except.name()))

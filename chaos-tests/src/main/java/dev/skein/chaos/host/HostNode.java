@@ -1,6 +1,6 @@
 package dev.skein.chaos.host;
 
-import dev.skein.chaos.lab.Member;
+import dev.skein.chaos.lab.ChaosNode;
 import java.util.Optional;
 
 /// A node as the cluster reports it.
@@ -9,7 +9,7 @@ import java.util.Optional;
 /// @param forbidden why faults are not allowed on the node; empty if they are
 public record HostNode(
     String id, String name, String address, boolean isManager, Optional<String> forbidden)
-    implements Member {
+    implements ChaosNode {
 
   /// Assumed: only the managers could tell otherwise, and late.
   @Override

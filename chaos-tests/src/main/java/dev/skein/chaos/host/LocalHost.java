@@ -1,8 +1,8 @@
 package dev.skein.chaos.host;
 
+import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.chaos.lab.DetachedShell;
 import dev.skein.chaos.lab.FaultableHost;
-import dev.skein.chaos.lab.Member;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
@@ -162,7 +162,7 @@ public final class LocalHost implements FaultableHost {
   }
 
   @Override
-  public Optional<String> unfiltered(List<? extends Member> others) {
+  public Optional<String> unfiltered(List<? extends ChaosNode> others) {
     if (!Programs.succeeds("nft", "list", "tables")) {
       return Optional.of(
           "%s has no nft, or its daemon's user is not root: apt-get install nftables"

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /// A node whose processes this process can reach. Process and packet filter faults need one.
-public interface FaultableHost extends Member {
+public interface FaultableHost extends ChaosNode {
 
   /// The daemon's process, if it exists, paused or not.
   Optional<ProcessHandle> daemon() throws IOException;
@@ -74,7 +74,7 @@ public interface FaultableHost extends Member {
   }
 
   /// Returns why the packet filter can't cut the node off from other nodes, or empty if it can.
-  default Optional<String> unfiltered(List<? extends Member> others) {
+  default Optional<String> unfiltered(List<? extends ChaosNode> others) {
     return Optional.empty();
   }
 

@@ -3,7 +3,7 @@ package dev.skein.chaos.lab;
 import dev.skein.chaos.workload.ManagerEndpoint;
 import dev.skein.chaos.workload.ManagerEndpoint.Question;
 import dev.skein.cli.dev.DevCluster;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.host.process.Programs;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Thread-safe.
 @RealTime
-public class Lab implements Cluster {
+public class Lab implements ChaosCluster {
 
   private static final int LEADER_SECONDS = 2;
 
@@ -67,7 +67,7 @@ public class Lab implements Cluster {
 
   @Override
   public LabNode node(String name) {
-    return (LabNode) Cluster.super.node(name);
+    return (LabNode) ChaosCluster.super.node(name);
   }
 
   @Override
@@ -88,7 +88,7 @@ public class Lab implements Cluster {
 
   @Override
   public LabNode leader(Duration within) throws IOException {
-    return node(Cluster.super.leader(within).name());
+    return node(ChaosCluster.super.leader(within).name());
   }
 
   @Override
@@ -130,7 +130,7 @@ public class Lab implements Cluster {
   /// The file of the network namespace that reaches all nodes, if they are isolated.
   @Override
   public Optional<Path> network() {
-    var isolation = Isolation.of(cluster.root());
+    var isolation = NodeIsolation.of(cluster.root());
     return isolation.exists() ? Optional.of(isolation.file()) : Optional.empty();
   }
 
@@ -150,7 +150,7 @@ public class Lab implements Cluster {
   }
 
   @Override
-  public List<String> command(Member except, String... words) {
+  public List<String> command(ChaosNode except, String... words) {
     var other =
         managers().stream()
             .filter(node -> !node.equals(except))

@@ -1,11 +1,11 @@
 package dev.skein.chaos.lab;
 
 import dev.skein.chaos.workload.ManagerEndpoint;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.node.swarm.TaskLeftovers;
@@ -79,7 +79,7 @@ public final class LabNode implements FaultableHost {
   }
 
   ManagerEndpoint entry() {
-    return new ManagerEndpoint(name(), new Endpoint.Unix(socket().toString()));
+    return new ManagerEndpoint(name(), new DaemonAddress.Unix(socket().toString()));
   }
 
   @Override
@@ -191,7 +191,7 @@ public final class LabNode implements FaultableHost {
     // Freeze the daemon first, so that it starts no more tasks.
     node.signalDaemon("STOP");
     var processes = processes();
-    Disk.fail(node.data());
+    LabDisk.fail(node.data());
     powerOff(processes);
   }
 
@@ -201,7 +201,7 @@ public final class LabNode implements FaultableHost {
   public List<Long> breakDisk() throws IOException {
     lab.note("break the disk of " + name());
     var processes = processes();
-    Disk.fail(node.data());
+    LabDisk.fail(node.data());
     return processes;
   }
 
@@ -220,7 +220,7 @@ public final class LabNode implements FaultableHost {
 
   private boolean unmounts() {
     try {
-      Isolation.unmount(node);
+      NodeIsolation.unmount(node);
       return true;
     } catch (IOException e) {
       // Killed processes use the disk a moment longer.

@@ -34,7 +34,7 @@ public final class MeshProbe implements AutoCloseable {
   private static final byte[] REQUEST =
       "GET / HTTP/1.0\r\nHost: probe\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
 
-  private final Cluster cluster;
+  private final ChaosCluster cluster;
   private final int port;
   private final Duration pause;
   private final LongSupplier nanoTime;
@@ -50,7 +50,7 @@ public final class MeshProbe implements AutoCloseable {
   public record Call(String node, long nanos, long tookNanos, boolean answered, boolean kept) {}
 
   /// A probe without callers; the parameters are those of [#start].
-  public MeshProbe(Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
+  public MeshProbe(ChaosCluster cluster, int port, Duration pause, LongSupplier nanoTime) {
     this.cluster = cluster;
     this.port = port;
     this.pause = pause.multipliedBy(cluster.nodes().size());
@@ -61,7 +61,8 @@ public final class MeshProbe implements AutoCloseable {
   ///
   /// @param pause between two calls to any node; for each node, multiplied by the number of nodes
   /// @param nanoTime monotonic clock in nanoseconds
-  public static MeshProbe start(Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
+  public static MeshProbe start(
+      ChaosCluster cluster, int port, Duration pause, LongSupplier nanoTime) {
     var probe = new MeshProbe(cluster, port, pause, nanoTime);
     return probe.call(false, address -> () -> probe.answers(address));
   }
@@ -79,7 +80,7 @@ public final class MeshProbe implements AutoCloseable {
     return this;
   }
 
-  private void run(Member node, Caller caller, boolean keep) {
+  private void run(ChaosNode node, Caller caller, boolean keep) {
     try {
       cluster.outside().call(() -> callUntilStopped(node, caller, keep));
     } catch (IOException e) {
@@ -87,7 +88,7 @@ public final class MeshProbe implements AutoCloseable {
     }
   }
 
-  private MeshProbe callUntilStopped(Member node, Caller caller, boolean keep) {
+  private MeshProbe callUntilStopped(ChaosNode node, Caller caller, boolean keep) {
     while (!stopped) {
       if (!caller.needsDaemon() || runs(node)) {
         var begin = nanoTime.getAsLong();
@@ -119,7 +120,7 @@ public final class MeshProbe implements AutoCloseable {
     }
   }
 
-  private static boolean runs(Member node) {
+  private static boolean runs(ChaosNode node) {
     try {
       return node.isRunning();
     } catch (IOException e) {

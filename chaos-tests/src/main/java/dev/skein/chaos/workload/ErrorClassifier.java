@@ -1,7 +1,7 @@
 package dev.skein.chaos.workload;
 
 import dev.skein.chaos.history.OperationKind;
-import dev.skein.chaos.history.Outcome;
+import dev.skein.chaos.history.OperationOutcome;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
@@ -13,30 +13,31 @@ final class ErrorClassifier {
   private ErrorClassifier() {}
 
   /// The outcome of an operation whose only request with an effect failed.
-  static Outcome outcome(OperationKind kind, IOException failure) {
+  static OperationOutcome outcome(OperationKind kind, IOException failure) {
     return switch (failure) {
-      case UnreachableException e -> Outcome.NOT_DONE;
+      case UnreachableException e -> OperationOutcome.NOT_DONE;
       case ApiException e -> outcome(kind, e);
-      default -> Outcome.UNKNOWN;
+      default -> OperationOutcome.UNKNOWN;
     };
   }
 
-  private static Outcome outcome(OperationKind kind, ApiException answer) {
+  private static OperationOutcome outcome(OperationKind kind, ApiException answer) {
     return switch (answer.status()) {
       // A leader refuses because of an object's state only after a quorum has confirmed that state.
-      case 404 -> isNoService(answer) ? Outcome.REFUSED : Outcome.UNKNOWN;
-      case 409 -> kind == OperationKind.CREATE ? Outcome.REFUSED : Outcome.UNKNOWN;
+      case 404 -> isNoService(answer) ? OperationOutcome.REFUSED : OperationOutcome.UNKNOWN;
+      case 409 ->
+          kind == OperationKind.CREATE ? OperationOutcome.REFUSED : OperationOutcome.UNKNOWN;
       // Invalid and forbidden requests are rejected before anything is proposed.
-      case 400, 401, 403, 501 -> Outcome.NOT_DONE;
+      case 400, 401, 403, 501 -> OperationOutcome.NOT_DONE;
       // For a comparing change: the content differs. Any other change lost too many races, which
       // says nothing about the object.
       case 500 ->
           answer.isOutOfSequence()
-              ? kind.compares() ? Outcome.REFUSED : Outcome.NOT_DONE
-              : Outcome.UNKNOWN;
+              ? kind.compares() ? OperationOutcome.REFUSED : OperationOutcome.NOT_DONE
+              : OperationOutcome.UNKNOWN;
       // No manager, leader or quorum. A request already under way gives an UnknownOutcomeException.
-      case 503 -> Outcome.NOT_DONE;
-      default -> Outcome.UNKNOWN;
+      case 503 -> OperationOutcome.NOT_DONE;
+      default -> OperationOutcome.UNKNOWN;
     };
   }
 

@@ -1,7 +1,7 @@
 package dev.skein.chaos.workload;
 
 import com.google.gson.JsonElement;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TlsFiles;
 import dev.skein.cli.format.Json;
@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 /// A manager's name and API endpoint. The manager may be down or hang.
 ///
 /// @param tls for an endpoint that requires a certificate; else null
-public record ManagerEndpoint(String name, Endpoint endpoint, @Nullable TlsFiles tls) {
+public record ManagerEndpoint(String name, DaemonAddress endpoint, @Nullable TlsFiles tls) {
 
   /// A manager that requires no certificate.
-  public ManagerEndpoint(String name, Endpoint endpoint) {
+  public ManagerEndpoint(String name, DaemonAddress endpoint) {
     this(name, endpoint, null);
   }
 

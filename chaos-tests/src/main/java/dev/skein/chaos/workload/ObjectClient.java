@@ -5,7 +5,7 @@ import com.google.gson.JsonObject;
 import dev.skein.chaos.history.ObjectContent;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import java.io.Closeable;
 import java.io.IOException;
@@ -65,7 +65,7 @@ record ObjectClient(EngineClient client) implements Closeable {
   }
 
   private static JsonObject spec(String key, ObjectContent content) {
-    return ProcessService.sleeping(key, content.replicas())
+    return ProcessServiceSpec.sleeping(key, content.replicas())
         .label(LABEL, "object")
         .label(STAMP, Long.toString(content.stamp()))
         .on("node.labels.workload == nowhere")

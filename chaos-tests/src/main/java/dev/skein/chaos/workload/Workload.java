@@ -1,8 +1,8 @@
 package dev.skein.chaos.workload;
 
-import dev.skein.chaos.history.History;
-import dev.skein.chaos.history.Operation;
-import dev.skein.chaos.history.Outcome;
+import dev.skein.chaos.history.OperationHistory;
+import dev.skein.chaos.history.OperationOutcome;
+import dev.skein.chaos.history.RecordedOperation;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Clients that create, change, read and remove objects through every manager in turn, as fast as
 /// they get answers. Also runs one watcher per manager and samples the managers' own copies of the
-/// state. Continues while managers fail and return, and records everything in a [History].
+/// state. Continues while managers fail and return, and records everything in a [OperationHistory].
 ///
 /// Any thread may read its counters.
 public final class Workload implements AutoCloseable {
@@ -30,10 +30,10 @@ public final class Workload implements AutoCloseable {
 
   private final WorkloadSettings settings;
   private final List<ManagerEndpoint> managers;
-  private final History history;
+  private final OperationHistory history;
   private final LongSupplier nanoTime;
-  private final List<ClosedLoop> loops = new ArrayList<>();
-  private final List<Watcher> watchers = new ArrayList<>();
+  private final List<ClosedLoopClient> loops = new ArrayList<>();
+  private final List<WatchRecorder> watchers = new ArrayList<>();
   private final List<Thread> loopThreads = new ArrayList<>();
   private final List<Thread> watcherThreads = new ArrayList<>();
   private final Thread samplerThread;
@@ -47,7 +47,7 @@ public final class Workload implements AutoCloseable {
   private Workload(
       WorkloadSettings settings,
       List<ManagerEndpoint> managers,
-      History history,
+      OperationHistory history,
       LongSupplier nanoTime) {
     this.settings = settings;
     this.managers = List.copyOf(managers);
@@ -64,7 +64,7 @@ public final class Workload implements AutoCloseable {
   public static Workload start(
       WorkloadSettings settings,
       List<ManagerEndpoint> managers,
-      History history,
+      OperationHistory history,
       LongSupplier nanoTime) {
     if (managers.isEmpty()) {
       throw new IllegalArgumentException("a workload needs a manager to ask");
@@ -79,7 +79,7 @@ public final class Workload implements AutoCloseable {
     var stamps = new AtomicLong();
     for (var i = 0; i < settings.clients(); i++) {
       var loop =
-          new ClosedLoop(
+          new ClosedLoopClient(
               i,
               settings,
               managers,
@@ -91,7 +91,8 @@ public final class Workload implements AutoCloseable {
       loopThreads.add(thread("workload-" + i, loop::run));
     }
     for (var manager : managers) {
-      var watcher = new Watcher(manager, settings.prefix(), settings.answerSeconds(), history::add);
+      var watcher =
+          new WatchRecorder(manager, settings.prefix(), settings.answerSeconds(), history::add);
       watchers.add(watcher);
       watcherThreads.add(thread("watcher-" + manager.name(), watcher::run));
     }
@@ -123,15 +124,15 @@ public final class Workload implements AutoCloseable {
 
   private void sample(ManagerEndpoint manager) {
     try {
-      history.add(new Observer(manager, settings.answerSeconds(), nanoTime).copy());
+      history.add(new ManagerObserver(manager, settings.answerSeconds(), nanoTime).copy());
     } catch (IOException e) {
       // The manager may be down or hang.
     }
   }
 
-  private void ended(Operation operation) {
+  private void ended(RecordedOperation operation) {
     history.add(operation);
-    if (operation.outcome() == Outcome.DONE) {
+    if (operation.outcome() == OperationOutcome.DONE) {
       acknowledged.incrementAndGet();
     }
     if (operation.isAcknowledgedChange()) {
@@ -177,8 +178,8 @@ public final class Workload implements AutoCloseable {
   /// The index of the latest acknowledged change.
   public long lastChange() {
     return history.operations().stream()
-        .filter(Operation::isAcknowledgedChange)
-        .mapToLong(Operation::index)
+        .filter(RecordedOperation::isAcknowledgedChange)
+        .mapToLong(RecordedOperation::index)
         .max()
         .orElse(0);
   }
@@ -204,7 +205,7 @@ public final class Workload implements AutoCloseable {
 
   /// Stops the clients but not the watchers. Blocks until every client has ended.
   public void stopClients() throws InterruptedException {
-    loops.forEach(ClosedLoop::stop);
+    loops.forEach(ClosedLoopClient::stop);
     for (var thread : loopThreads) {
       // The longest operation reads and writes three times.
       if (!thread.join(Duration.ofSeconds(8L * settings.answerSeconds()))) {

@@ -1,15 +1,15 @@
 package dev.skein.chaos.workload;
 
-import dev.skein.chaos.check.DurableWrites;
-import dev.skein.chaos.check.DurableWrites.Final;
-import dev.skein.chaos.check.EqualStates;
-import dev.skein.chaos.check.IndexOrder;
-import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Leadership;
+import dev.skein.chaos.check.DurableWritesCheck;
+import dev.skein.chaos.check.DurableWritesCheck.Final;
+import dev.skein.chaos.check.EqualStatesCheck;
+import dev.skein.chaos.check.IndexOrderCheck;
+import dev.skein.chaos.check.LeaderTermsCheck;
+import dev.skein.chaos.check.LeaderTermsCheck.Leadership;
 import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.Verdict;
-import dev.skein.chaos.check.WatchOrder;
-import dev.skein.chaos.history.History;
+import dev.skein.chaos.check.WatchOrderCheck;
+import dev.skein.chaos.history.OperationHistory;
 import dev.skein.chaos.history.StateCopy;
 import java.io.IOException;
 import java.time.Duration;
@@ -34,28 +34,29 @@ public record WorkloadChecks(
   /// @param reigns from the daemons' logs
   /// @param within time limit for reading from all managers
   public List<Verdict> of(
-      History history, long watchedUpTo, List<Leadership> reigns, Duration within) {
+      OperationHistory history, long watchedUpTo, List<Leadership> reigns, Duration within) {
     var operations = history.operations();
     var end = nanoTime.getAsLong() + within.toNanos();
     var finals = finals(end);
     return List.of(
         Linearizability.check(operations),
-        IndexOrder.check(operations),
+        IndexOrderCheck.check(operations),
         finals.size() == managers.size()
-            ? DurableWrites.check(operations, finals)
+            ? DurableWritesCheck.check(operations, finals)
             : new Verdict.Undecided(
-                DurableWrites.CHECK, "not every manager told the final state within " + within),
-        EqualStates.check(copies(history, end), names()),
-        WatchOrder.check(operations, history.notices(), watchedUpTo),
-        LeaderTerms.check(reigns));
+                DurableWritesCheck.CHECK,
+                "not every manager told the final state within " + within),
+        EqualStatesCheck.check(copies(history, end), names()),
+        WatchOrderCheck.check(operations, history.notices(), watchedUpTo),
+        LeaderTermsCheck.check(reigns));
   }
 
   private Set<String> names() {
     return new TreeSet<>(managers.stream().map(ManagerEndpoint::name).toList());
   }
 
-  private Observer observer(ManagerEndpoint manager) {
-    return new Observer(manager, settings.answerSeconds(), nanoTime);
+  private ManagerObserver observer(ManagerEndpoint manager) {
+    return new ManagerObserver(manager, settings.answerSeconds(), nanoTime);
   }
 
   /// Reads the objects through every manager, retrying each until it answers or time runs out.
@@ -76,7 +77,7 @@ public record WorkloadChecks(
 
   /// The managers' state copies from the run, plus new ones until all managers were seen at one
   /// index or time runs out.
-  private List<StateCopy> copies(History history, long end) {
+  private List<StateCopy> copies(OperationHistory history, long end) {
     List<StateCopy> copies = new ArrayList<>(history.copies());
     Map<Long, Set<String>> seenAt = new HashMap<>();
     while (true) {

@@ -10,9 +10,9 @@ import static dev.skein.chaos.check.Operations.write;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.history.ObjectContent;
-import dev.skein.chaos.history.Operation;
 import dev.skein.chaos.history.OperationKind;
-import dev.skein.chaos.history.Outcome;
+import dev.skein.chaos.history.OperationOutcome;
+import dev.skein.chaos.history.RecordedOperation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -27,17 +27,17 @@ import org.junit.jupiter.params.provider.ValueSource;
 class LinearizabilityTest {
   private static final List<OperationKind> KINDS = List.of(OperationKind.values());
 
-  private static void assertHeld(Operation... operations) {
+  private static void assertHeld(RecordedOperation... operations) {
     assertThat(Linearizability.check(List.of(operations))).isInstanceOf(Verdict.Held.class);
   }
 
-  private static Verdict.Violated violated(List<Operation> operations) {
+  private static Verdict.Violated violated(List<RecordedOperation> operations) {
     var verdict = Linearizability.check(operations);
     assertThat(verdict).isInstanceOf(Verdict.Violated.class);
     return (Verdict.Violated) verdict;
   }
 
-  private static void assertViolated(Operation... operations) {
+  private static void assertViolated(RecordedOperation... operations) {
     violated(List.of(operations));
   }
 
@@ -84,14 +84,14 @@ class LinearizabilityTest {
 
   @Test
   void whatWasSurelyNotDoneHasNoEffect() {
-    var notDone = Operations.of(OperationKind.WRITE, 2, 0, Outcome.NOT_DONE, 0, 2, 3);
+    var notDone = Operations.of(OperationKind.WRITE, 2, 0, OperationOutcome.NOT_DONE, 0, 2, 3);
     assertHeld(created(1, 0, 0, 1), notDone, read(1, 0, 4, 5));
     assertViolated(created(1, 0, 0, 1), notDone, read(2, 0, 4, 5));
   }
 
   @Test
   void theWitnessIsTheOffendingWindowAndNoMore() {
-    var operations = new ArrayList<Operation>();
+    var operations = new ArrayList<RecordedOperation>();
     operations.add(created(1, 0, 0, 1));
     for (var i = 2L; i < 400; i++) {
       operations.add(write(i, 0, 10 * i, 10 * i + 1));
@@ -130,7 +130,7 @@ class LinearizabilityTest {
     var held = 0;
     for (var seed = 0; seed < 6_000; seed++) {
       var history = arbitrary(new SplittableRandom(seed));
-      var expected = anyOrder(history, new boolean[history.size()], Register.ABSENT);
+      var expected = anyOrder(history, new boolean[history.size()], RegisterModel.ABSENT);
       held += expected ? 1 : 0;
       assertThat(Linearizability.check(history) instanceof Verdict.Held)
           .as("seed " + seed + ": " + history)
@@ -139,8 +139,8 @@ class LinearizabilityTest {
     assertThat(held).isBetween(600, 5_400);
   }
 
-  private static List<Operation> arbitrary(RandomGenerator random) {
-    var history = new ArrayList<Operation>();
+  private static List<RecordedOperation> arbitrary(RandomGenerator random) {
+    var history = new ArrayList<RecordedOperation>();
     history.add(created(1, 0, 0, 1));
     var count = random.nextInt(2, 7);
     for (var i = 0; i < count; i++) {
@@ -149,13 +149,13 @@ class LinearizabilityTest {
           kind == OperationKind.REMOVE ? 0 : kind.mutates() ? i + 2 : random.nextInt(count + 2);
       var outcome =
           switch (random.nextInt(8)) {
-            case 0 -> kind == OperationKind.READ ? Outcome.DONE : Outcome.REFUSED;
-            case 1, 2 -> Outcome.UNKNOWN;
-            default -> Outcome.DONE;
+            case 0 -> kind == OperationKind.READ ? OperationOutcome.DONE : OperationOutcome.REFUSED;
+            case 1, 2 -> OperationOutcome.UNKNOWN;
+            default -> OperationOutcome.DONE;
           };
       var from = random.nextInt(2, 14);
       history.add(
-          new Operation(
+          new RecordedOperation(
               i,
               Operations.KEY,
               kind,
@@ -171,10 +171,10 @@ class LinearizabilityTest {
     return history;
   }
 
-  private static boolean anyOrder(List<Operation> history, boolean[] placed, long state) {
+  private static boolean anyOrder(List<RecordedOperation> history, boolean[] placed, long state) {
     var done = true;
     for (var i = 0; i < placed.length; i++) {
-      done &= placed[i] || !LinearSearch.isKnown(history.get(i));
+      done &= placed[i] || !LinearizationSearch.isKnown(history.get(i));
     }
     if (done) {
       return true;
@@ -182,13 +182,13 @@ class LinearizabilityTest {
     for (var i = 0; i < placed.length; i++) {
       var operation = history.get(i);
       if (placed[i]
-          || (operation.outcome() == Outcome.UNKNOWN && !operation.kind().mutates())
+          || (operation.outcome() == OperationOutcome.UNKNOWN && !operation.kind().mutates())
           || isPreceded(history, placed, operation)) {
         continue;
       }
-      var after = Register.step(state, operation);
+      var after = RegisterModel.step(state, operation);
       placed[i] = true;
-      if (after != Register.IMPOSSIBLE && anyOrder(history, placed, after)) {
+      if (after != RegisterModel.IMPOSSIBLE && anyOrder(history, placed, after)) {
         return true;
       }
       placed[i] = false;
@@ -197,10 +197,10 @@ class LinearizabilityTest {
   }
 
   private static boolean isPreceded(
-      List<Operation> history, boolean[] placed, Operation operation) {
+      List<RecordedOperation> history, boolean[] placed, RecordedOperation operation) {
     for (var i = 0; i < placed.length; i++) {
       if (!placed[i]
-          && LinearSearch.isKnown(history.get(i))
+          && LinearizationSearch.isKnown(history.get(i))
           && history.get(i).returnedNanos() < operation.invokedNanos()) {
         return true;
       }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.check.ClusterSnapshot.ServiceView;
 import dev.skein.chaos.check.ClusterSnapshot.TaskView;
-import dev.skein.chaos.check.LeaderTerms.Leadership;
+import dev.skein.chaos.check.LeaderTermsCheck.Leadership;
 import dev.skein.chaos.history.StateCopy;
 import java.time.Duration;
 import java.util.List;
@@ -31,15 +31,18 @@ class ObservedChecksTest {
 
   @Test
   void aTermHasOneLeader() {
-    assertHeld(LeaderTerms.check(List.of(new Leadership("m1", 1), new Leadership("m2", 2))));
-    assertViolated(LeaderTerms.check(List.of(new Leadership("m1", 2), new Leadership("m2", 2))));
-    assertUndecided(LeaderTerms.check(List.of()));
+    assertHeld(LeaderTermsCheck.check(List.of(new Leadership("m1", 1), new Leadership("m2", 2))));
+    assertViolated(
+        LeaderTermsCheck.check(List.of(new Leadership("m1", 2), new Leadership("m2", 2))));
+    assertUndecided(LeaderTermsCheck.check(List.of()));
   }
 
   @Test
   void aManagerNeverGoesBackInItsTerms() {
-    assertViolated(LeaderTerms.check(List.of(new Leadership("m1", 3), new Leadership("m1", 2))));
-    assertViolated(LeaderTerms.check(List.of(new Leadership("m1", 3), new Leadership("m1", 3))));
+    assertViolated(
+        LeaderTermsCheck.check(List.of(new Leadership("m1", 3), new Leadership("m1", 2))));
+    assertViolated(
+        LeaderTermsCheck.check(List.of(new Leadership("m1", 3), new Leadership("m1", 3))));
   }
 
   @Test
@@ -49,7 +52,7 @@ class ObservedChecksTest {
             "2026-11-22T17:00:01Z INFO ManagerNode this manager leads (term 7)",
             "2026-11-22T17:00:02Z INFO ManagerNode this manager no longer leads (term 7)",
             "2026-11-22T17:00:09Z INFO ManagerNode this manager leads (term 9)");
-    assertThat(LeaderTerms.of("m1", log))
+    assertThat(LeaderTermsCheck.of("m1", log))
         .containsExactly(new Leadership("m1", 7), new Leadership("m1", 9));
   }
 
@@ -59,17 +62,17 @@ class ObservedChecksTest {
   void copiesAtOneIndexAreEqual() {
     var managers = Set.of("m1", "m2");
     assertHeld(
-        EqualStates.check(
+        EqualStatesCheck.check(
             List.of(
                 new StateCopy("m1", 5, "a"),
                 new StateCopy("m2", 7, "b"),
                 new StateCopy("m1", 7, "b")),
             managers));
     assertViolated(
-        EqualStates.check(
+        EqualStatesCheck.check(
             List.of(new StateCopy("m1", 5, "a"), new StateCopy("m2", 5, "b")), managers));
     assertUndecided(
-        EqualStates.check(
+        EqualStatesCheck.check(
             List.of(new StateCopy("m1", 5, "a"), new StateCopy("m2", 6, "b")), managers));
   }
 
@@ -91,18 +94,19 @@ class ObservedChecksTest {
     var one = task("a", 1, "running", "running");
     var two = task("b", 2, "running", "running");
     var old = task("c", 2, "failed", "shutdown");
-    assertHeld(Convergence.check(snapshot(0, false, one, two, old)));
-    assertViolated(Convergence.check(snapshot(0, false, one)));
-    assertViolated(Convergence.check(snapshot(0, false, one, task("b", 2, "starting", "running"))));
+    assertHeld(ConvergenceCheck.check(snapshot(0, false, one, two, old)));
+    assertViolated(ConvergenceCheck.check(snapshot(0, false, one)));
     assertViolated(
-        Convergence.check(snapshot(0, false, one, two, task("c", 2, "running", "shutdown"))));
+        ConvergenceCheck.check(snapshot(0, false, one, task("b", 2, "starting", "running"))));
+    assertViolated(
+        ConvergenceCheck.check(snapshot(0, false, one, two, task("c", 2, "running", "shutdown"))));
   }
 
   @Test
   void aSlotHasOneWantedTask() {
     var one = task("a", 1, "running", "running");
     var replacement = task("b", 1, "starting", "running");
-    var slots = new SlotUniqueness(Duration.ofSeconds(1));
+    var slots = new UniqueSlotsCheck(Duration.ofSeconds(1));
     assertUndecided(slots.verdict());
     slots.observe(snapshot(0, false, one, task("b", 1, "ready", "ready")), Set.of());
     slots.observe(snapshot(0, true, one, replacement), Set.of());
@@ -113,7 +117,7 @@ class ObservedChecksTest {
 
   @Test
   void slotsWithTwoTasksAreCountedOnce() {
-    var slots = new SlotUniqueness(Duration.ofSeconds(1));
+    var slots = new UniqueSlotsCheck(Duration.ofSeconds(1));
     for (var i = 0; i < 3; i++) {
       slots.observe(
           snapshot(
@@ -132,7 +136,7 @@ class ObservedChecksTest {
   void twoTasksOfASlotRunBesideEachOtherOnlySoLong() {
     var old = task("a", 1, "running", "shutdown");
     var fresh = task("b", 1, "running", "running");
-    var slots = new SlotUniqueness(Duration.ofSeconds(1));
+    var slots = new UniqueSlotsCheck(Duration.ofSeconds(1));
     slots.observe(snapshot(0, false, old, fresh), Set.of("a", "b"));
     slots.observe(snapshot(900, false, old, fresh), Set.of("a", "b"));
     slots.observe(snapshot(1_000, false, old, fresh), Set.of("b"));
@@ -145,7 +149,7 @@ class ObservedChecksTest {
 
   @Test
   void aPortOfAHostIsOneTasks() {
-    var endpoints = new UniqueEndpoints();
+    var endpoints = new UniqueEndpointsCheck();
     assertUndecided(endpoints.verdict());
     endpoints.observe(snapshot(0, false, task("a", 1, "running", "running")));
     assertUndecided(endpoints.verdict());

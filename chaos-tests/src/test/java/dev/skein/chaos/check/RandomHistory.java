@@ -1,9 +1,9 @@
 package dev.skein.chaos.check;
 
 import dev.skein.chaos.history.ObjectContent;
-import dev.skein.chaos.history.Operation;
 import dev.skein.chaos.history.OperationKind;
-import dev.skein.chaos.history.Outcome;
+import dev.skein.chaos.history.OperationOutcome;
+import dev.skein.chaos.history.RecordedOperation;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -23,7 +23,7 @@ final class RandomHistory {
   private final List<Pending> abandoned = new ArrayList<>();
   private final Map<String, ObjectContent> state = new HashMap<>();
   private final Map<String, Long> seen = new HashMap<>();
-  private final List<Operation> history = new ArrayList<>();
+  private final List<RecordedOperation> history = new ArrayList<>();
   private long now;
   private long index = 10;
   private long stamps;
@@ -38,7 +38,7 @@ final class RandomHistory {
   }
 
   /// A history, and the registers' contents at its end.
-  record Generated(List<Operation> history, Map<String, ObjectContent> state) {}
+  record Generated(List<RecordedOperation> history, Map<String, ObjectContent> state) {}
 
   static Generated of(long seed, int operations, int clients, int keys, int unknownPercent) {
     var made = new RandomHistory(seed, clients, keys, unknownPercent);
@@ -87,11 +87,11 @@ final class RandomHistory {
       if (!pending.applied && random.nextBoolean()) {
         abandoned.add(pending);
       }
-      end(client, pending, Outcome.UNKNOWN);
+      end(client, pending, OperationOutcome.UNKNOWN);
     } else if (!pending.applied) {
       apply(pending);
     } else {
-      end(client, pending, pending.refused ? Outcome.REFUSED : Outcome.DONE);
+      end(client, pending, pending.refused ? OperationOutcome.REFUSED : OperationOutcome.DONE);
     }
   }
 
@@ -100,7 +100,7 @@ final class RandomHistory {
     for (var client = 0; client < clients.size(); client++) {
       var pending = clients.get(client);
       if (pending != null) {
-        end(client, pending, Outcome.UNKNOWN);
+        end(client, pending, OperationOutcome.UNKNOWN);
       }
     }
   }
@@ -148,14 +148,14 @@ final class RandomHistory {
     pending.index = index;
   }
 
-  private void end(int client, Pending pending, Outcome outcome) {
+  private void end(int client, Pending pending, OperationOutcome outcome) {
     clients.set(client, null);
-    var read = pending.kind == OperationKind.READ && outcome == Outcome.DONE;
+    var read = pending.kind == OperationKind.READ && outcome == OperationOutcome.DONE;
     if (read && pending.read != null) {
       seen.put(pending.key, pending.read.stamp());
     }
     history.add(
-        new Operation(
+        new RecordedOperation(
             client,
             pending.key,
             pending.kind,
@@ -163,7 +163,7 @@ final class RandomHistory {
             pending.expected,
             outcome,
             "",
-            outcome == Outcome.DONE ? pending.index : 0,
+            outcome == OperationOutcome.DONE ? pending.index : 0,
             pending.invoked,
             now,
             "m" + client % 3));

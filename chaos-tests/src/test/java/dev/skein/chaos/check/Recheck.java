@@ -1,7 +1,7 @@
 package dev.skein.chaos.check;
 
-import dev.skein.chaos.history.History;
 import dev.skein.chaos.history.HistoryReader;
+import dev.skein.chaos.history.OperationHistory;
 import dev.skein.chaos.history.StateCopy;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -46,14 +46,14 @@ public final class Recheck {
   }
 
   /// The verdicts on a history alone, without its cluster.
-  public static List<Verdict> verdicts(History history) {
+  public static List<Verdict> verdicts(OperationHistory history) {
     var operations = history.operations();
     var copies = history.copies();
     var managers = copies.stream().map(StateCopy::manager).collect(Collectors.toSet());
     return List.of(
         Linearizability.check(operations),
-        IndexOrder.check(operations),
-        EqualStates.check(copies, managers),
-        WatchOrder.check(operations, history.notices(), 0));
+        IndexOrderCheck.check(operations),
+        EqualStatesCheck.check(copies, managers),
+        WatchOrderCheck.check(operations, history.notices(), 0));
   }
 }

@@ -10,14 +10,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.chaos.check.DurableWrites.Final;
-import dev.skein.chaos.check.DurableWrites.Held;
-import dev.skein.chaos.history.History;
+import dev.skein.chaos.check.DurableWritesCheck.Final;
+import dev.skein.chaos.check.DurableWritesCheck.Held;
 import dev.skein.chaos.history.HistoryReader;
 import dev.skein.chaos.history.ObjectContent;
-import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationHistory;
 import dev.skein.chaos.history.OperationKind;
-import dev.skein.chaos.history.Outcome;
+import dev.skein.chaos.history.OperationOutcome;
+import dev.skein.chaos.history.RecordedOperation;
 import dev.skein.chaos.history.StateCopy;
 import dev.skein.chaos.history.WatchEvent;
 import java.io.IOException;
@@ -52,10 +52,10 @@ class RecordedChecksTest {
   void indexesOfRealRegistersHold() {
     for (var seed = 0; seed < 200; seed++) {
       var made = RandomHistory.of(seed, 400, 8, 1 + seed % 5, seed % 20);
-      assertThat(IndexOrder.check(made.history()))
+      assertThat(IndexOrderCheck.check(made.history()))
           .as("seed " + seed)
           .isInstanceOf(Verdict.Held.class);
-      assertThat(DurableWrites.check(made.history(), List.of(end(made.state()))))
+      assertThat(DurableWritesCheck.check(made.history(), List.of(end(made.state()))))
           .as("seed " + seed)
           .isInstanceOf(Verdict.Held.class);
     }
@@ -63,37 +63,39 @@ class RecordedChecksTest {
 
   @Test
   void whatCameLaterHasAHigherIndex() {
-    assertHeld(IndexOrder.check(List.of(created(1, 5, 0, 1), write(2, 6, 2, 3))));
-    assertViolated(IndexOrder.check(List.of(created(1, 5, 0, 1), read(1, 4, 2, 3))));
+    assertHeld(IndexOrderCheck.check(List.of(created(1, 5, 0, 1), write(2, 6, 2, 3))));
+    assertViolated(IndexOrderCheck.check(List.of(created(1, 5, 0, 1), read(1, 4, 2, 3))));
     // Concurrent operations may have any order. A change never shares the index of an earlier
     // operation.
-    assertHeld(IndexOrder.check(List.of(created(1, 5, 0, 4), write(2, 6, 2, 3))));
-    assertViolated(IndexOrder.check(List.of(created(1, 5, 0, 1), write(2, 5, 2, 3))));
+    assertHeld(IndexOrderCheck.check(List.of(created(1, 5, 0, 4), write(2, 6, 2, 3))));
+    assertViolated(IndexOrderCheck.check(List.of(created(1, 5, 0, 1), write(2, 5, 2, 3))));
   }
 
   @Test
   void aReadSeesTheChangeOfItsIndex() {
-    assertHeld(IndexOrder.check(List.of(created(1, 5, 0, 1), write(2, 7, 2, 9), read(1, 6, 3, 9))));
+    assertHeld(
+        IndexOrderCheck.check(List.of(created(1, 5, 0, 1), write(2, 7, 2, 9), read(1, 6, 3, 9))));
     // The operations overlap, so real time allows both orders, but the read's index does not.
     assertViolated(
-        IndexOrder.check(List.of(created(1, 5, 0, 1), write(2, 7, 2, 9), read(1, 8, 3, 9))));
+        IndexOrderCheck.check(List.of(created(1, 5, 0, 1), write(2, 7, 2, 9), read(1, 8, 3, 9))));
     assertViolated(
-        IndexOrder.check(List.of(created(1, 5, 0, 1), write(2, 7, 2, 9), read(2, 6, 3, 9))));
-    assertViolated(IndexOrder.check(List.of(created(1, 5, 0, 1), read(77, 6, 3, 9))));
+        IndexOrderCheck.check(List.of(created(1, 5, 0, 1), write(2, 7, 2, 9), read(2, 6, 3, 9))));
+    assertViolated(IndexOrderCheck.check(List.of(created(1, 5, 0, 1), read(77, 6, 3, 9))));
     assertHeld(
-        IndexOrder.check(List.of(created(1, 5, 0, 1), unknownWrite(2, 2), read(2, 6, 3, 9))));
+        IndexOrderCheck.check(List.of(created(1, 5, 0, 1), unknownWrite(2, 2), read(2, 6, 3, 9))));
   }
 
   @Test
   void aSwapReplacesTheChangeBeforeIt() {
-    assertHeld(IndexOrder.check(List.of(created(1, 5, 0, 1), swap(1, 2, 7, 2, 9))));
+    assertHeld(IndexOrderCheck.check(List.of(created(1, 5, 0, 1), swap(1, 2, 7, 2, 9))));
     assertViolated(
-        IndexOrder.check(List.of(created(1, 5, 0, 1), write(3, 6, 2, 9), swap(1, 2, 7, 2, 9))));
+        IndexOrderCheck.check(
+            List.of(created(1, 5, 0, 1), write(3, 6, 2, 9), swap(1, 2, 7, 2, 9))));
   }
 
   @Test
   void aChangeWithoutAnIndexLeavesItUndecided() {
-    assertThat(IndexOrder.check(List.of(created(1, 0, 0, 1))))
+    assertThat(IndexOrderCheck.check(List.of(created(1, 0, 0, 1))))
         .isInstanceOf(Verdict.Undecided.class);
   }
 
@@ -106,7 +108,7 @@ class RecordedChecksTest {
             Operations.on("db", created(1, 7, 3, 9)),
             Operations.on("db", read(77, 8, 4, 9)),
             Operations.on("cache", created(1, 9, 5, 9)));
-    for (var verdict : List.of(IndexOrder.check(history), Linearizability.check(history))) {
+    for (var verdict : List.of(IndexOrderCheck.check(history), Linearizability.check(history))) {
       assertThat(((Verdict.Violated) verdict).count()).as(verdict.check()).isEqualTo(2);
     }
   }
@@ -130,45 +132,45 @@ class RecordedChecksTest {
   @Test
   void theLastAcknowledgedChangeIsKept() {
     var history = List.of(created(1, 5, 0, 1), write(2, 6, 2, 3));
-    assertHeld(DurableWrites.check(history, List.of(end(2), end(2))));
-    assertViolated(DurableWrites.check(history, List.of(end(2), end(1))));
-    assertViolated(DurableWrites.check(history, List.of(end(0))));
-    assertThat(DurableWrites.check(history, List.of())).isInstanceOf(Verdict.Undecided.class);
+    assertHeld(DurableWritesCheck.check(history, List.of(end(2), end(2))));
+    assertViolated(DurableWritesCheck.check(history, List.of(end(2), end(1))));
+    assertViolated(DurableWritesCheck.check(history, List.of(end(0))));
+    assertThat(DurableWritesCheck.check(history, List.of())).isInstanceOf(Verdict.Undecided.class);
   }
 
   @Test
   void aChangeOfUnknownOutcomeMayHaveReplacedIt() {
     var history = List.of(created(1, 5, 0, 1), unknownWrite(2, 2));
-    assertHeld(DurableWrites.check(history, List.of(end(2))));
-    assertHeld(DurableWrites.check(history, List.of(end(1))));
-    assertViolated(DurableWrites.check(history, List.of(end(3))));
+    assertHeld(DurableWritesCheck.check(history, List.of(end(2))));
+    assertHeld(DurableWritesCheck.check(history, List.of(end(1))));
+    assertViolated(DurableWritesCheck.check(history, List.of(end(3))));
   }
 
   @Test
   void aChangeOfUnknownOutcomeDoesNotComeBackAfterALaterOne() {
     var history = List.of(created(1, 5, 0, 1), unknownWrite(2, 2), write(3, 7, 3, 4));
-    assertHeld(DurableWrites.check(history, List.of(end(3, 7))));
-    assertHeld(DurableWrites.check(history, List.of(end(2, 8))));
-    assertViolated(DurableWrites.check(history, List.of(end(2, 6))));
+    assertHeld(DurableWritesCheck.check(history, List.of(end(3, 7))));
+    assertHeld(DurableWritesCheck.check(history, List.of(end(2, 8))));
+    assertViolated(DurableWritesCheck.check(history, List.of(end(2, 6))));
   }
 
   @Test
   void lostObjectsAreCounted() {
     var history = List.of(created(1, 5, 0, 1), write(2, 6, 2, 3));
-    var verdict = DurableWrites.check(history, List.of(end(1), end(1)));
+    var verdict = DurableWritesCheck.check(history, List.of(end(1), end(1)));
     assertThat(((Verdict.Violated) verdict).count()).isEqualTo(1);
   }
 
   @Test
   void aRemovedObjectStaysAway() {
     var history = List.of(created(1, 5, 0, 1), remove(6, 2, 3));
-    assertHeld(DurableWrites.check(history, List.of(end(0))));
-    assertViolated(DurableWrites.check(history, List.of(end(1))));
+    assertHeld(DurableWritesCheck.check(history, List.of(end(0))));
+    assertViolated(DurableWritesCheck.check(history, List.of(end(1))));
   }
 
   // ---- Watches
 
-  private static final List<Operation> CHANGES =
+  private static final List<RecordedOperation> CHANGES =
       List.of(created(1, 5, 0, 1), write(2, 7, 2, 3), remove(9, 4, 5));
 
   private static WatchEvent event(long index, String action) {
@@ -184,40 +186,40 @@ class RecordedChecksTest {
   @Test
   void aWatcherThatWasToldAllInOrderHolds() {
     assertHeld(
-        WatchOrder.check(
+        WatchOrderCheck.check(
             CHANGES, told(event(5, "create"), event(7, "update"), event(9, "remove")), 9));
   }
 
   @Test
   void aMissingADoubledAndAnUnorderedEventAreViolations() {
-    assertViolated(WatchOrder.check(CHANGES, told(event(5, "create"), event(9, "remove")), 0));
+    assertViolated(WatchOrderCheck.check(CHANGES, told(event(5, "create"), event(9, "remove")), 0));
     assertViolated(
-        WatchOrder.check(
+        WatchOrderCheck.check(
             CHANGES, told(event(5, "create"), event(7, "update"), event(7, "update")), 0));
     assertViolated(
-        WatchOrder.check(
+        WatchOrderCheck.check(
             CHANGES, told(event(7, "update"), event(5, "create"), event(9, "remove")), 0));
-    assertViolated(WatchOrder.check(CHANGES, told(event(5, "create")), 9));
+    assertViolated(WatchOrderCheck.check(CHANGES, told(event(5, "create")), 9));
   }
 
   @Test
   void whatLiesBeforeANewBeginningIsNotAskedFor() {
     assertHeld(
-        WatchOrder.check(
+        WatchOrderCheck.check(
             CHANGES, told(event(5, "create"), WatchEvent.began("m1", 8), event(9, "remove")), 9));
   }
 
   @Test
   void anObjectThatNobodyMadeIsAViolation() {
     assertViolated(
-        WatchOrder.check(
+        WatchOrderCheck.check(
             CHANGES,
             told(event(5, "create"), event(6, "remove"), event(7, "update"), event(9, "remove")),
             0));
     var maybe = new ArrayList<>(CHANGES);
-    maybe.add(Operations.of(OperationKind.REMOVE, 0, 0, Outcome.UNKNOWN, 0, 0, 0));
+    maybe.add(Operations.of(OperationKind.REMOVE, 0, 0, OperationOutcome.UNKNOWN, 0, 0, 0));
     assertHeld(
-        WatchOrder.check(
+        WatchOrderCheck.check(
             maybe,
             told(event(5, "create"), event(6, "remove"), event(7, "update"), event(9, "remove")),
             0));
@@ -231,17 +233,17 @@ class RecordedChecksTest {
     for (var event : List.of(event(5, "create"), event(7, "update"), event(9, "remove"))) {
       notices.add(WatchEvent.event("m2", event.index(), event.action(), "id", Operations.KEY));
     }
-    assertViolated(WatchOrder.check(CHANGES, notices, 0));
+    assertViolated(WatchOrderCheck.check(CHANGES, notices, 0));
     notices.add(5, WatchEvent.began("m2", 4));
     notices.add(6, WatchEvent.event("m2", 5, "create", "id", Operations.KEY));
     notices.add(7, WatchEvent.event("m2", 6, "update", "id", Operations.KEY));
-    assertThat(WatchOrder.check(CHANGES, notices.subList(0, 8), 0))
+    assertThat(WatchOrderCheck.check(CHANGES, notices.subList(0, 8), 0))
         .isInstanceOf(Verdict.Held.class);
   }
 
   @Test
   void withoutWatchersItIsUndecided() {
-    assertThat(WatchOrder.check(CHANGES, List.of(), 0)).isInstanceOf(Verdict.Undecided.class);
+    assertThat(WatchOrderCheck.check(CHANGES, List.of(), 0)).isInstanceOf(Verdict.Undecided.class);
   }
 
   // ---- The record
@@ -250,7 +252,7 @@ class RecordedChecksTest {
   void aHistoryIsReadAgainAsItWasWritten(@TempDir Path directory) throws IOException {
     var file = directory.resolve("history.jsonl");
     var made = RandomHistory.of(3, 500, 8, 5, 10).history();
-    try (var history = History.to(file)) {
+    try (var history = OperationHistory.to(file)) {
       made.forEach(history::add);
       history.add(WatchEvent.began("m1", 4));
       history.add(event(5, "create"));
@@ -266,23 +268,23 @@ class RecordedChecksTest {
   @Test
   void aRecordedHistoryIsJudgedAgain(@TempDir Path directory) throws IOException {
     var file = directory.resolve("history.jsonl");
-    try (var history = History.to(file)) {
+    try (var history = OperationHistory.to(file)) {
       CHANGES.forEach(history::add);
       told(event(5, "create"), event(7, "update"), event(9, "remove")).forEach(history::add);
       List.of(new StateCopy("m1", 5, "a"), new StateCopy("m2", 5, "a")).forEach(history::add);
     }
     assertThat(recheck(file)).isEqualTo(0);
-    try (var history = History.to(file)) {
+    try (var history = OperationHistory.to(file)) {
       CHANGES.forEach(history::add);
       history.add(read(1, 8, 20, 21));
     }
     assertThat(recheck(file)).isEqualTo(1);
-    try (var history = History.to(file)) {
+    try (var history = OperationHistory.to(file)) {
       CHANGES.forEach(history::add);
       List.of(new StateCopy("m1", 5, "a"), new StateCopy("m2", 5, "b")).forEach(history::add);
     }
     assertThat(recheck(file)).isEqualTo(1);
-    try (var history = History.to(file)) {
+    try (var history = OperationHistory.to(file)) {
       CHANGES.forEach(history::add);
     }
     assertThat(recheck(file)).as("nobody watched").isEqualTo(2);

@@ -2,7 +2,7 @@ package dev.skein.chaos.exercise;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.exercise.Attempt.Seen;
+import dev.skein.chaos.exercise.ExerciseAttempt.Seen;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.experiment.QuorumGuard.Voter;
 import dev.skein.chaos.host.HostNode;
-import dev.skein.chaos.lab.Member;
+import dev.skein.chaos.lab.ChaosNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -57,7 +57,7 @@ class QuorumGuardTest {
   private final FakeSight voterSource = new FakeSight("m1", "m2", "m3");
   private final QuorumGuard quorum = new QuorumGuard(voterSource, true, () -> nanos);
 
-  private static Member node(String name) {
+  private static ChaosNode node(String name) {
     return new HostNode(name, name, "", name.startsWith("m"), Optional.empty());
   }
 

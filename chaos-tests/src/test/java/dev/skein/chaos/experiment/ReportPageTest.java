@@ -2,13 +2,13 @@ package dev.skein.chaos.experiment;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.experiment.RunRecord.Bar;
-import dev.skein.chaos.experiment.RunRecord.Judged;
-import dev.skein.chaos.experiment.RunRecord.Lead;
-import dev.skein.chaos.experiment.RunRecord.Outcome;
-import dev.skein.chaos.experiment.RunRecord.Second;
-import dev.skein.chaos.experiment.RunRecord.Span;
-import dev.skein.chaos.experiment.RunRecord.TimelineEntry;
+import dev.skein.chaos.experiment.ExperimentRecord.Bar;
+import dev.skein.chaos.experiment.ExperimentRecord.Judged;
+import dev.skein.chaos.experiment.ExperimentRecord.Lead;
+import dev.skein.chaos.experiment.ExperimentRecord.Outcome;
+import dev.skein.chaos.experiment.ExperimentRecord.Second;
+import dev.skein.chaos.experiment.ExperimentRecord.Span;
+import dev.skein.chaos.experiment.ExperimentRecord.TimelineEntry;
 import java.io.StringReader;
 import java.nio.file.Path;
 import java.time.ZoneOffset;
@@ -23,8 +23,8 @@ class ReportPageTest {
 
   @TempDir Path directory;
 
-  private static RunRecord run(String id) {
-    return new RunRecord(
+  private static ExperimentRecord run(String id) {
+    return new ExperimentRecord(
         id,
         "A <title> & \"more\" @CHART@",
         7,
@@ -69,16 +69,16 @@ class ReportPageTest {
 
   @Test
   void aRunIsKeptAndReadAgainAndOldOnesGiveWay() throws Exception {
-    var store = new RunStore(directory);
+    var store = new ExperimentStore(directory);
     var now = ZonedDateTime.of(2026, 1, 2, 3, 4, 5, 0, ZoneOffset.UTC);
     var first = store.create("The leader dies!", now);
     assertThat(first).isEqualTo("20260102-030405-the-leader-dies");
     assertThat(store.ids()).isEmpty();
     store.write(run(first));
     assertThat(store.read(first)).isEqualTo(run(first));
-    for (var i = 1; i <= RunStore.RUNS_MAX; i++) {
+    for (var i = 1; i <= ExperimentStore.RUNS_MAX; i++) {
       store.write(run(store.create("More", now.plusSeconds(i))));
     }
-    assertThat(store.ids()).hasSize(RunStore.RUNS_MAX).doesNotContain(first);
+    assertThat(store.ids()).hasSize(ExperimentStore.RUNS_MAX).doesNotContain(first);
   }
 }

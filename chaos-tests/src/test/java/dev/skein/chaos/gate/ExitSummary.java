@@ -1,9 +1,9 @@
 package dev.skein.chaos.gate;
 
-import dev.skein.chaos.check.DurableWrites;
-import dev.skein.chaos.check.IndexOrder;
+import dev.skein.chaos.check.DurableWritesCheck;
+import dev.skein.chaos.check.IndexOrderCheck;
 import dev.skein.chaos.check.Linearizability;
-import dev.skein.chaos.check.SlotUniqueness;
+import dev.skein.chaos.check.UniqueSlotsCheck;
 import dev.skein.chaos.sabotage.Defect;
 import java.util.List;
 import java.util.Optional;
@@ -35,9 +35,9 @@ record ExitSummary(int code, Optional<String> leftOut, String last) {
             .formatted(
                 matrix.faults(),
                 result.acknowledged(),
-                result.broken(DurableWrites.CHECK),
-                result.broken(Linearizability.CHECK, IndexOrder.CHECK),
-                result.broken(SlotUniqueness.CHECK),
+                result.broken(DurableWritesCheck.CHECK),
+                result.broken(Linearizability.CHECK, IndexOrderCheck.CHECK),
+                result.broken(UniqueSlotsCheck.CHECK),
                 controls.caught().size(),
                 controls.count(),
                 matrix.worstGap().toMillis());

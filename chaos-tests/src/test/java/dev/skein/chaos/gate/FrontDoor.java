@@ -4,12 +4,12 @@ import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.fault.FaultRequirement;
 import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.ConnectionFlood;
 import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.host.process.Programs;
 import dev.skein.testcluster.HttpConnection;
 import dev.skein.testcluster.HttpsHost;
@@ -68,7 +68,7 @@ final class FrontDoor implements AutoCloseable {
     if (probe == null) {
       lab.note("== a route is created");
       lab.create(
-          ProcessService.of(SERVICE, lab.workers().size(), List.of("skein", "whoami"))
+          ProcessServiceSpec.of(SERVICE, lab.workers().size(), List.of("skein", "whoami"))
               .on("node.role==worker")
               .with("TaskTemplate.Placement", "{MaxReplicas: 1}")
               .with(
@@ -77,7 +77,7 @@ final class FrontDoor implements AutoCloseable {
               .with("UpdateConfig", "{Parallelism: 1, Monitor: 1000000000}")
               .label("skein.route", HOST + ":80")
               .spec());
-      lab.await(Condition.converged(SERVICE), within);
+      lab.await(ClusterCondition.converged(SERVICE), within);
       var host = HttpsHost.of(HOST, skein(lab, "route", "ca"));
       probe = new MeshProbe(lab, HTTPS_PORT, pause, System::nanoTime);
       for (var keep : List.of(false, true)) {
@@ -98,7 +98,7 @@ final class FrontDoor implements AutoCloseable {
     };
   }
 
-  private static String skein(Cluster cluster, String... words) throws IOException {
+  private static String skein(ChaosCluster cluster, String... words) throws IOException {
     return Programs.output(cluster.command(cluster.workers().getFirst(), words));
   }
 

@@ -8,8 +8,8 @@ import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.fault.NoTargetException;
 import dev.skein.chaos.gate.GatePlan.Step;
-import dev.skein.chaos.history.History;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.history.OperationHistory;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.lab.MeshProbe.Call;
@@ -20,7 +20,7 @@ import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadChecks;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.dev.FakeClocks;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.format.Json;
 import dev.skein.testcluster.HttpConnection;
 import dev.skein.worker.sandbox.Sandbox;
@@ -113,7 +113,7 @@ final class Gate {
   /// @param steps run one after the other while there is a next one
   Result run(int workers, Iterator<Step> steps) throws IOException, InterruptedException {
     Files.createDirectories(directory);
-    var isolated = Isolation.missing();
+    var isolated = NodeIsolation.missing();
     isolated.ifPresent(why -> says.accept("nodes share this machine's network: " + why));
     var plan = TestLab.Plan.of(3, workers).withIsolation(isolated.isEmpty());
     if (FakeClocks.library().isPresent()) {
@@ -157,7 +157,7 @@ final class Gate {
         new WorkloadSettings(
             seed, WorkloadSettings.CLIENTS_PER_KEY_MAX, KEYS, "wl-", ANSWER_SECONDS, PAUSE);
     var pause = CALL_PAUSE.dividedBy(lab.nodes().size());
-    try (var history = History.to(directory.resolve("history.jsonl"));
+    try (var history = OperationHistory.to(directory.resolve("history.jsonl"));
         var workload = Workload.start(settings, managers, history, System::nanoTime);
         var monitor =
             TaskMonitor.start(
@@ -210,7 +210,7 @@ final class Gate {
   static void awaitAnswers(TestLab lab, MeshProbe mesh) throws IOException {
     var from = System.nanoTime();
     lab.await(
-        new Condition(
+        new ClusterCondition(
             "every node's mesh answers",
             cluster -> {
               var silent = new TreeSet<String>();
@@ -261,7 +261,7 @@ final class Gate {
     }
     var ended = System.nanoTime();
     try {
-      lab.await(Condition.ready(), SOON);
+      lab.await(ClusterCondition.ready(), SOON);
       if (row.https()) {
         awaitAnswers(lab, mesh);
       }

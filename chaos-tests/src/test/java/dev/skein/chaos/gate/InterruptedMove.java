@@ -12,7 +12,7 @@ import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.fault.FaultRequirement;
 import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
@@ -210,7 +210,7 @@ final class InterruptedMove {
     lab.note("   all %d acknowledged writes are there".formatted(acknowledged.size()));
     var claimed = List.of(owner + " [" + ledger.name() + ".1]");
     lab.await(
-        new Condition(
+        new ClusterCondition(
             "the managers list the volume as " + claimed,
             _ ->
                 Optional.of(listed()).filter(found -> !found.equals(claimed)).map(String::valueOf)),

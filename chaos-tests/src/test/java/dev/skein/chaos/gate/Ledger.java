@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonParser;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.client.EngineClient;
@@ -121,7 +121,7 @@ record Ledger(TestLab lab, String name, Path outside) {
     var id = Json.text(lab.object("/nodes/" + node), "ID");
     var query = RequestTarget.of("/tasks").filters(Map.of("service", List.of(name))).toString();
     lab.await(
-        new Condition(
+        new ClusterCondition(
             "the replica runs on " + node + " alone",
             _ -> {
               var tasks = lab.list(query).asList();

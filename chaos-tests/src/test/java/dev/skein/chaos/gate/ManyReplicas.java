@@ -6,7 +6,7 @@ import dev.skein.chaos.lab.TestLab;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
@@ -76,7 +76,7 @@ record ManyReplicas(TestLab lab, Workload workload, MeshProbe mesh, Matrix matri
   }
 
   private static JsonElement spec(long replicas) {
-    return ProcessService.sleeping(SERVICE, replicas).on("node.labels.crowd==welcome").spec();
+    return ProcessServiceSpec.sleeping(SERVICE, replicas).on("node.labels.crowd==welcome").spec();
   }
 
   private static JsonElement scaleToNothing(EngineClient client) throws IOException {

@@ -2,8 +2,8 @@ package dev.skein.chaos.gate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.check.DurableWrites;
-import dev.skein.chaos.check.IndexOrder;
+import dev.skein.chaos.check.DurableWritesCheck;
+import dev.skein.chaos.check.IndexOrderCheck;
 import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.lab.MeshProbe.Call;
@@ -154,9 +154,9 @@ class MatrixTest {
   void theLastLineCountsWhatWasSeen() {
     var verdicts =
         List.<Verdict>of(
-            new Verdict.Violated(DurableWrites.CHECK, "gone", List.of(), 3),
+            new Verdict.Violated(DurableWritesCheck.CHECK, "gone", List.of(), 3),
             new Verdict.Violated(Linearizability.CHECK, "no order", List.of(), 2),
-            new Verdict.Violated(IndexOrder.CHECK, "wrong", List.of(), 4));
+            new Verdict.Violated(IndexOrderCheck.CHECK, "wrong", List.of(), 4));
     var ending = ExitSummary.of(new Gate.Result(new Matrix(), verdicts, 12), ALL_CAUGHT);
     assertThat(ending.last())
         .isEqualTo(

@@ -1,9 +1,9 @@
 package dev.skein.chaos.gate;
 
 import com.google.gson.JsonParser;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.Lab;
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -34,21 +34,21 @@ final class Services {
   static void create(Lab lab, Duration within) throws IOException {
     var grace = Duration.ofSeconds(1);
     lab.create(
-        ProcessService.sleeping(STEADY, REPLICAS)
+        ProcessServiceSpec.sleeping(STEADY, REPLICAS)
             .stopGrace(grace)
             .restartDelay(Duration.ZERO)
             .spec());
     createPublished(lab);
     // These replicas accept more clients than the daemon lets through.
     lab.create(
-        ProcessService.of(CROWDED, lab.workers().size(), List.of("skein", "whoami"))
+        ProcessServiceSpec.of(CROWDED, lab.workers().size(), List.of("skein", "whoami"))
             .on("node.role==worker")
             .stopGrace(grace)
             .restartDelay(Duration.ZERO)
             .publish(CROWDED_PORT)
             .spec());
     for (var service : List.of(STEADY, PUBLISHED, CROWDED)) {
-      lab.await(Condition.converged(service), within);
+      lab.await(ClusterCondition.converged(service), within);
     }
   }
 

@@ -2,8 +2,8 @@ package dev.skein.chaos.gate;
 
 import com.google.gson.JsonParser;
 import dev.skein.chaos.fault.FaultTarget;
-import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
 /// A service with one container on a fault's node, which shows what the fault does.
 ///
 /// @param name also an argument of its process, by which that is found
-record Witness(Cluster cluster, String name) {
+record Witness(ChaosCluster cluster, String name) {
   private static final Duration SOON = Duration.ofMinutes(2);
 
   static Witness create(FaultTarget site, String image) throws IOException {
@@ -64,7 +64,7 @@ record Witness(Cluster cluster, String name) {
 
   private void awaitProcesses(int count) throws IOException {
     cluster.await(
-        new Condition(
+        new ClusterCondition(
             name + " has " + count + " processes",
             _ ->
                 Optional.of(processes())
@@ -77,7 +77,7 @@ record Witness(Cluster cluster, String name) {
     var query = RequestTarget.of("/tasks").filters(Map.of("service", List.of(name))).toString();
     var wanted = Pattern.compile(pattern).asPredicate();
     cluster.await(
-        new Condition(
+        new ClusterCondition(
             "a task of %s has %s %s".formatted(name, field, pattern),
             _ -> {
               var tasks = cluster.list(query).asList();

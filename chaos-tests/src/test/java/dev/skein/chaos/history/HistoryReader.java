@@ -8,7 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/// Reads the files that [History#to] writes.
+/// Reads the files that [OperationHistory#to] writes.
 public final class HistoryReader {
 
   private HistoryReader() {}
@@ -16,8 +16,8 @@ public final class HistoryReader {
   /// Reads a recorded history. Ignores an incomplete last line.
   ///
   /// @throws IOException if a line is not a record; the message has its number
-  public static History read(Path file) throws IOException {
-    var history = new History(Writer.nullWriter());
+  public static OperationHistory read(Path file) throws IOException {
+    var history = new OperationHistory(Writer.nullWriter());
     var text = Files.readString(file);
     var complete = text.substring(0, text.lastIndexOf('\n') + 1);
     var number = 0;
@@ -35,7 +35,7 @@ public final class HistoryReader {
   /// Adds a line's record to a history.
   ///
   /// @throws IllegalArgumentException if the line is not a record
-  private static void read(String line, History into) {
+  private static void read(String line, OperationHistory into) {
     JsonObject json;
     try {
       json = Json.parse(line).getAsJsonObject();
@@ -62,18 +62,18 @@ public final class HistoryReader {
     }
   }
 
-  private static Operation operation(JsonObject json) {
-    return new Operation(
+  private static RecordedOperation operation(JsonObject json) {
+    return new RecordedOperation(
         (int) Json.number(json, "client", 0),
         Json.text(json, "key"),
         OperationKind.valueOf(Json.text(json, "kind")),
         content(json),
         Json.number(json, "expected", 0),
-        Outcome.valueOf(Json.text(json, "outcome")),
+        OperationOutcome.valueOf(Json.text(json, "outcome")),
         Json.text(json, "reason"),
         Json.number(json, "index", 0),
         Json.number(json, "invoked", 0),
-        Json.number(json, "returned", Operation.NEVER),
+        Json.number(json, "returned", RecordedOperation.NEVER),
         Json.text(json, "manager"));
   }
 

@@ -44,7 +44,7 @@ public record LabJob(Lab lab, String id) {
   public VolumeJob await(String what, Predicate<VolumeJob> test) throws IOException {
     var latest = new AtomicReference<VolumeJobStatus>();
     lab.await(
-        new Condition(
+        new ClusterCondition(
             "the job " + what,
             _ -> {
               latest.set(status());

@@ -1,8 +1,8 @@
 package dev.skein.chaos.lab;
 
 import com.google.gson.JsonObject;
-import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Leadership;
+import dev.skein.chaos.check.LeaderTermsCheck;
+import dev.skein.chaos.check.LeaderTermsCheck.Leadership;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.FakeClocks;
@@ -185,7 +185,7 @@ public final class TestLab extends Lab implements AutoCloseable {
     var reigns = new ArrayList<Leadership>();
     for (var manager : managers()) {
       var log = Files.readAllLines(manager.log(), StandardCharsets.ISO_8859_1);
-      reigns.addAll(LeaderTerms.of(manager.name(), log));
+      reigns.addAll(LeaderTermsCheck.of(manager.name(), log));
     }
     return reigns;
   }

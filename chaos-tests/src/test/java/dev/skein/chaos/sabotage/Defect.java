@@ -1,12 +1,12 @@
 package dev.skein.chaos.sabotage;
 
-import dev.skein.chaos.check.DurableWrites;
-import dev.skein.chaos.check.EqualStates;
-import dev.skein.chaos.check.IndexOrder;
-import dev.skein.chaos.check.LeaderTerms;
+import dev.skein.chaos.check.DurableWritesCheck;
+import dev.skein.chaos.check.EqualStatesCheck;
+import dev.skein.chaos.check.IndexOrderCheck;
+import dev.skein.chaos.check.LeaderTermsCheck;
 import dev.skein.chaos.check.Linearizability;
-import dev.skein.chaos.check.SlotUniqueness;
-import dev.skein.chaos.check.WatchOrder;
+import dev.skein.chaos.check.UniqueSlotsCheck;
+import dev.skein.chaos.check.WatchOrderCheck;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -17,7 +17,7 @@ public enum Defect {
   FSYNC_OFF(
       "fsync-off",
       "FileChannel.force does nothing",
-      DurableWrites.CHECK,
+      DurableWritesCheck.CHECK,
       1,
       List.of(
           force("org.apache.ratis.server.raftlog.segmented.BufferedWriteChannel"),
@@ -28,7 +28,7 @@ public enum Defect {
   DOUBLE_TERM(
       "double-term",
       "the stored term is the one before, without a vote",
-      LeaderTerms.CHECK,
+      LeaderTermsCheck.CHECK,
       2,
       List.of(
           new Redirection(
@@ -37,7 +37,7 @@ public enum Defect {
               "persistMetadata",
               "forgetVote"),
           new Redirection(
-              "dev.skein.state.ratis.LogInspection",
+              "dev.skein.state.ratis.RaftLogCheck",
               "dev.skein.state.ratis.StoredVote",
               "write",
               "forgetTerm"))),
@@ -46,7 +46,7 @@ public enum Defect {
   STALE_READS(
       "stale-reads",
       "every manager answers reads from its own copy of the state",
-      IndexOrder.CHECK,
+      IndexOrderCheck.CHECK,
       2,
       List.of(
           new Redirection(
@@ -69,7 +69,7 @@ public enum Defect {
   DIVERGENT_APPLY(
       "divergent-apply",
       "every second entry gets its time from the process that applies it",
-      EqualStates.CHECK,
+      EqualStatesCheck.CHECK,
       2,
       List.of(
           new Redirection(
@@ -95,7 +95,7 @@ public enum Defect {
   DUPLICATE_SLOT(
       "duplicate-slot",
       "every second task that fills a slot is made twice",
-      SlotUniqueness.CHECK,
+      UniqueSlotsCheck.CHECK,
       1,
       List.of(
           new Redirection(
@@ -108,7 +108,7 @@ public enum Defect {
   WATCH_GAP(
       "watch-gap",
       "of every twentieth commit no event tells",
-      WatchOrder.CHECK,
+      WatchOrderCheck.CHECK,
       1,
       List.of(
           new Redirection(

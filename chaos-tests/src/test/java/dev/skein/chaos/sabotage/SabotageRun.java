@@ -1,9 +1,9 @@
 package dev.skein.chaos.sabotage;
 
-import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.UniqueEndpoints;
+import dev.skein.chaos.check.LeaderTermsCheck;
+import dev.skein.chaos.check.UniqueEndpointsCheck;
 import dev.skein.chaos.check.Verdict;
-import dev.skein.chaos.history.History;
+import dev.skein.chaos.history.OperationHistory;
 import dev.skein.chaos.lab.PostMortem;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.chaos.lab.TestLab.Plan;
@@ -11,7 +11,7 @@ import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadChecks;
 import dev.skein.chaos.workload.WorkloadSettings;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
@@ -58,7 +58,7 @@ public final class SabotageRun {
 
   /// Why a defect can't be shown on this machine; empty if it can.
   public static Optional<String> unsupported(Defect defect) {
-    return defect.needsPowerCut() ? Isolation.missing() : Optional.empty();
+    return defect.needsPowerCut() ? NodeIsolation.missing() : Optional.empty();
   }
 
   /// Runs a lab with a defect.
@@ -98,7 +98,7 @@ public final class SabotageRun {
   }
 
   private static Plan plan(Defect defect) {
-    return Plan.of(defect.managers(), 0).withIsolation(Isolation.missing().isEmpty());
+    return Plan.of(defect.managers(), 0).withIsolation(NodeIsolation.missing().isEmpty());
   }
 
   private SabotageResult in(Path launcher, Plan plan, boolean sabotaged)
@@ -159,7 +159,7 @@ public final class SabotageRun {
         Programs.output("sync", "-f", node.data().toString());
       }
     }
-    try (var history = new History(Writer.nullWriter());
+    try (var history = new OperationHistory(Writer.nullWriter());
         var workload = Workload.start(settings, managers, history, System::nanoTime);
         var monitor =
             TaskMonitor.start(
@@ -187,7 +187,7 @@ public final class SabotageRun {
                   .of(history, workload.lastChange(), lab.reigns(), AUDIT_MAX));
       // Skip the endpoints: the workload's tasks are never placed.
       monitor.verdicts().stream()
-          .filter(verdict -> !verdict.check().equals(UniqueEndpoints.CHECK))
+          .filter(verdict -> !verdict.check().equals(UniqueEndpointsCheck.CHECK))
           .forEach(verdicts::add);
       return verdicts;
     }
@@ -203,7 +203,9 @@ public final class SabotageRun {
   /// Restarts all daemons until the check of leaders' terms fails. One restart is usually enough.
   /// But after split votes, the first election ends in a new, later term.
   private static void restart(TestLab lab) throws IOException {
-    for (var i = 0; i < RESTARTS && LeaderTerms.check(lab.reigns()) instanceof Verdict.Held; i++) {
+    for (var i = 0;
+        i < RESTARTS && LeaderTermsCheck.check(lab.reigns()) instanceof Verdict.Held;
+        i++) {
       for (var node : lab.nodes()) {
         node.kill();
       }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.host.file.FileTree;
 import dev.skein.proto.v1.LabView;
@@ -88,7 +88,7 @@ class ChaosStoryTest {
   @Test
   @Order(1)
   @ReleaseOnly(
-      cheaper = {"ExperimentReaderTest", "InjectorTest", "ReportPageTest"},
+      cheaper = {"ExperimentReaderTest", "FaultInjectorTest", "ReportPageTest"},
       gateRows = "kill the leader")
   void anExperimentIsCheckedPlannedRunJudgedAndReported() throws Exception {
     assertThat(skein("chaos", "lint", file.toString()).ok().text()).contains("good");
@@ -127,7 +127,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(3)
-  @ReleaseOnly(cheaper = {"ScoreTest", "LabTest"})
+  @ReleaseOnly(cheaper = {"ExerciseScoreTest", "LabTest"})
   void anExerciseIsSolvedByRealCommandsAndJudgedByTheClustersState() throws Exception {
     assertThat(skein("chaos", "exercise", "start", "leader-dies", "--seed", "5").ok().text())
         .contains("The leader dies", "--predict");
@@ -200,7 +200,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = {"ScoreTest", "AcknowledgedWritesTest", "ClusterHealthTest"})
+  @ReleaseOnly(cheaper = {"ExerciseScoreTest", "AcknowledgedWritesTest", "ClusterHealthTest"})
   void whoGivesUpFindsTheClusterWholeAgainButNoPointsAfterALostWrite() throws Exception {
     skein("chaos", "exercise", "start", "leader-dies", "--seed", "6").ok();
     skein("chaos", "exercise", "submit", "--predict", "3").ok();
@@ -328,7 +328,7 @@ class ChaosStoryTest {
     skein("dev", "down").ok();
     assertThat(laptop.network()).isEqualTo(networkBefore);
     assertThat(root.toFile().list()).doesNotContain("m1", "m2", "gateway", "uplink");
-    var id = Isolation.of(root).hub();
+    var id = NodeIsolation.of(root).hub();
     assertThat(laptop.onHost("cat /proc/mounts; ls /run; ps -eo args").ok().text())
         .doesNotContain(id);
   }

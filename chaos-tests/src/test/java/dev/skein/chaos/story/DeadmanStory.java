@@ -3,8 +3,8 @@ package dev.skein.chaos.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.fault.ActiveFault;
-import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
@@ -68,7 +68,7 @@ public abstract class DeadmanStory extends LabStory {
     var said = process.inputReader().readAllAsString();
     assertThat(process.waitFor()).as(said).isZero();
     assertThat(node.answers()).isTrue();
-    lab.await(Condition.ready(), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
   }
 
   @Test
@@ -86,8 +86,8 @@ public abstract class DeadmanStory extends LabStory {
       upgrade.end();
     }
     assertThat(isOther(manager)).isFalse();
-    lab.await(Condition.ready(), SOON);
-    lab.await(Condition.converged("given-back"), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
+    lab.await(ClusterCondition.converged("given-back"), SOON);
     awaitSameState(manager);
 
     killWhile(
@@ -152,11 +152,11 @@ public abstract class DeadmanStory extends LabStory {
     } finally {
       process.destroyForcibly().waitFor();
     }
-    lab.await(new Condition("nothing is in force", DeadmanStory::inForce), SOON);
-    lab.await(Condition.ready(), SOON);
+    lab.await(new ClusterCondition("nothing is in force", DeadmanStory::inForce), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
   }
 
-  private static Optional<String> inForce(Cluster cluster) throws IOException {
+  private static Optional<String> inForce(ChaosCluster cluster) throws IOException {
     return ActiveFault.all(cluster).stream().findFirst().map(found -> found.what().toString());
   }
 }

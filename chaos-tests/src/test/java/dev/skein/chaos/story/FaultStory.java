@@ -3,7 +3,7 @@ package dev.skein.chaos.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.testcluster.Await;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
@@ -48,8 +48,8 @@ public abstract class FaultStory extends LabStory {
     try {
       assertThat(connecting(leader)).isGreaterThanOrEqualTo(FAR);
       create("far", "sleep 1000", "{}");
-      lab.await(Condition.converged("far"), SOON);
-      lab.await(Condition.ready(), SOON);
+      lab.await(ClusterCondition.converged("far"), SOON);
+      lab.await(ClusterCondition.ready(), SOON);
     } finally {
       delay.end();
     }
@@ -58,7 +58,7 @@ public abstract class FaultStory extends LabStory {
   }
 
   @Test
-  @ReleaseOnly(cheaper = "StorageWatchTest", gateRows = "the leader can't fsync")
+  @ReleaseOnly(cheaper = "HungDiskDetectorTest", gateRows = "the leader can't fsync")
   void aLeaderThatCanNotFsyncEndsAndNothingThatWasAcknowledgedIsLost() throws Exception {
     var leader = lab.leader(SOON);
     var acknowledged = new ArrayList<String>();
@@ -71,11 +71,11 @@ public abstract class FaultStory extends LabStory {
             assertThat(leader.isRunning()).isFalse();
           });
       assertThat(leader.logFrom(0)).contains("could not be stored", "check the disk");
-      lab.await(new Condition("a write is taken", lab -> writes(acknowledged)), SOON);
+      lab.await(new ClusterCondition("a write is taken", lab -> writes(acknowledged)), SOON);
     } finally {
       fault.end();
     }
-    lab.await(Condition.ready(), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
     requireKept(acknowledged);
   }
 
@@ -105,11 +105,11 @@ public abstract class FaultStory extends LabStory {
           .as("not when the megabytes that its log had allocated ahead are used up")
           .hasSizeLessThan(1_000);
       assertThat(leader.logFrom(0)).contains("could not be stored", "No space left on device");
-      lab.await(new Condition("a write is taken", lab -> writes(acknowledged)), SOON);
+      lab.await(new ClusterCondition("a write is taken", lab -> writes(acknowledged)), SOON);
     } finally {
       fault.end();
     }
-    lab.await(Condition.ready(), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
     requireKept(acknowledged);
   }
 
@@ -142,7 +142,7 @@ public abstract class FaultStory extends LabStory {
     var off = Files.size(manager.log());
     cut.end();
 
-    lab.await(Condition.ready(), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
     awaitSameState(manager);
     assertThat(manager.logFrom(off)).as("it has it, and needs no other").doesNotContain(TOOK_OVER);
   }
@@ -170,17 +170,17 @@ public abstract class FaultStory extends LabStory {
     var node = who.equals("leader") ? lab.leader(SOON) : lab.workers().getFirst();
     create("steady", "sleep 1000", "{}");
     create("restless", "sleep 1", "{\"Delay\": 1000000000}");
-    lab.await(Condition.converged("steady"), SOON);
+    lab.await(ClusterCondition.converged("steady"), SOON);
     var steady = ids("steady");
     var jump = inject("clock.offset", node, Map.of("by", by));
     try {
       moreOf("restless");
-      lab.await(Condition.ready(), SOON);
+      lab.await(ClusterCondition.ready(), SOON);
     } finally {
       jump.end();
     }
     moreOf("restless");
-    lab.await(Condition.ready(), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
     // If a node had been considered dead, its task would have been replaced.
     assertThat(ids("steady")).isEqualTo(steady);
     remove("steady");
@@ -214,12 +214,12 @@ public abstract class FaultStory extends LabStory {
       for (var shown : List.of("+1h", "-1h", "+0s", "+1h")) {
         Await.soon(shown, () -> assertThat(clock).hasContent(shown));
       }
-      lab.await(Condition.converged("jumped"), SOON);
+      lab.await(ClusterCondition.converged("jumped"), SOON);
     } finally {
       jumps.end();
     }
     assertThat(clock).hasContent("+0s");
-    lab.await(Condition.ready(), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
     remove("jumped");
   }
 }

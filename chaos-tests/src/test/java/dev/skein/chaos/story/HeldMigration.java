@@ -5,7 +5,7 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
@@ -195,7 +195,7 @@ final class HeldMigration {
     var other = owner.equals(source) ? target : source;
     var otherId = Json.text(lab.object("/nodes/" + other), "ID");
     lab.await(
-        new Condition(
+        new ClusterCondition(
             "both nodes have cleaned up",
             _ -> {
               var left = new ArrayList<Path>();

@@ -5,8 +5,8 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FAILED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
-import dev.skein.chaos.lab.Condition;
-import dev.skein.chaos.lab.Disk;
+import dev.skein.chaos.lab.ClusterCondition;
+import dev.skein.chaos.lab.LabDisk;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.PostMortem;
 import dev.skein.chaos.lab.TestLab;
@@ -122,7 +122,7 @@ final class InterruptedMigrationStoryTest {
 
   private void play(Case each) throws IOException {
     lab.note("---- " + each.name());
-    lab.await(Condition.ready(), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
     leader = lab.leader(SOON);
     var migration = HeldMigration.towards(lab, each.moment());
     try {
@@ -136,8 +136,8 @@ final class InterruptedMigrationStoryTest {
     } finally {
       migration.release();
     }
-    lab.await(Condition.ready(), SOON);
-    lab.await(Condition.converged(WritingGuest.NAME), SOON);
+    lab.await(ClusterCondition.ready(), SOON);
+    lab.await(ClusterCondition.converged(WritingGuest.NAME), SOON);
     var further = new HeldMigration(lab, 0).awaitEnd();
     assertThat(further.getPhase()).as(further.getMessage()).isEqualTo(VOLUME_JOB_PHASE_DONE);
     guest.requireSurvival();
@@ -218,7 +218,7 @@ final class InterruptedMigrationStoryTest {
 
   private void fillDisk(HeldMigration migration) throws IOException {
     var filling = migration.target.data().resolve("filling");
-    Disk.fill(filling);
+    LabDisk.fill(filling);
     migration.release();
     requireUndone(migration);
     guest.requireSurvival();

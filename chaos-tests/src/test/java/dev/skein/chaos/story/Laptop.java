@@ -3,7 +3,7 @@ package dev.skein.chaos.story;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Outcome;
-import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.image.registry.RegistryConfig;
 import dev.skein.worker.sandbox.Sandbox;
 import dev.skein.worker.sandbox.Server;
 import java.io.IOException;
@@ -124,7 +124,7 @@ final class Laptop implements AutoCloseable {
             "http://localhost:3128",
             "NO_PROXY",
             "registry.test",
-            Registries.DIRECTORIES_VARIABLE,
+            RegistryConfig.DIRECTORIES_VARIABLE,
             servers.resolve("certs.d").toString()));
   }
 

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 /// The exercises with a database, played as their hints say, on five isolated nodes. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @NeedsRoot
-@ReleaseOnly(cheaper = {"ScoreTest", "LabTest"})
+@ReleaseOnly(cheaper = {"ExerciseScoreTest", "LabTest"})
 class VolumeExercisesStoryTest {
 
   private static final Duration PATIENCE = Duration.ofMinutes(4);

@@ -3,21 +3,21 @@ package dev.skein.chaos.story;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Leadership;
+import dev.skein.chaos.check.LeaderTermsCheck;
+import dev.skein.chaos.check.LeaderTermsCheck.Leadership;
 import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.Verdict;
-import dev.skein.chaos.history.History;
 import dev.skein.chaos.history.HistoryReader;
-import dev.skein.chaos.history.Operation;
+import dev.skein.chaos.history.OperationHistory;
 import dev.skein.chaos.history.OperationKind;
-import dev.skein.chaos.history.Outcome;
+import dev.skein.chaos.history.OperationOutcome;
+import dev.skein.chaos.history.RecordedOperation;
 import dev.skein.chaos.workload.ManagerEndpoint;
 import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadChecks;
 import dev.skein.chaos.workload.WorkloadSettings;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
 import dev.skein.testing.ReleaseOnly;
@@ -48,14 +48,14 @@ final class WorkloadStoryTest {
 
   private static List<ManagerEndpoint> managers() {
     return CLUSTER.nodes().stream()
-        .map(node -> new ManagerEndpoint(node.name(), Endpoint.parse(node.host())))
+        .map(node -> new ManagerEndpoint(node.name(), DaemonAddress.parse(node.host())))
         .toList();
   }
 
   private static List<Leadership> reigns() throws IOException {
     var reigns = new ArrayList<Leadership>();
     for (var node : CLUSTER.nodes()) {
-      reigns.addAll(LeaderTerms.of(node.name(), Files.readAllLines(node.log())));
+      reigns.addAll(LeaderTermsCheck.of(node.name(), Files.readAllLines(node.log())));
     }
     return reigns;
   }
@@ -77,7 +77,7 @@ final class WorkloadStoryTest {
                   --publish mode=host,published=18097,target=80 -- sleep 9999
                 """,
                 APP));
-    try (var history = History.to(file);
+    try (var history = OperationHistory.to(file);
         var workload = Workload.start(settings, managers(), history, System::nanoTime);
         var monitor =
             TaskMonitor.start(
@@ -125,22 +125,24 @@ final class WorkloadStoryTest {
 
   /// Requires acknowledged operations of each kind, refused stale changes and some unknown
   /// outcomes. Otherwise the run proves little.
-  private static void requireVariety(List<Operation> operations) {
+  private static void requireVariety(List<RecordedOperation> operations) {
     for (var kind : OperationKind.values()) {
       assertThat(operations)
           .as("acknowledged: " + kind)
-          .anyMatch(operation -> operation.kind() == kind && operation.outcome() == Outcome.DONE);
+          .anyMatch(
+              operation ->
+                  operation.kind() == kind && operation.outcome() == OperationOutcome.DONE);
     }
     assertThat(operations)
         .anyMatch(
             operation ->
                 operation.kind() == OperationKind.COMPARE_AND_SET
-                    && operation.outcome() == Outcome.REFUSED)
-        .anyMatch(operation -> operation.outcome() == Outcome.UNKNOWN);
+                    && operation.outcome() == OperationOutcome.REFUSED)
+        .anyMatch(operation -> operation.outcome() == OperationOutcome.UNKNOWN);
   }
 
   /// Forges one read, which returns content that was replaced earlier: the check must notice.
-  private static void requireToBeCaughtWhenForged(List<Operation> operations) {
+  private static void requireToBeCaughtWhenForged(List<RecordedOperation> operations) {
     var forged = new ArrayList<>(operations);
     for (var i = 0; i < forged.size(); i++) {
       var read = forged.get(i);
@@ -148,13 +150,13 @@ final class WorkloadStoryTest {
       if (old != null) {
         forged.set(
             i,
-            new Operation(
+            new RecordedOperation(
                 read.client(),
                 read.key(),
                 read.kind(),
                 old.content(),
                 0,
-                Outcome.DONE,
+                OperationOutcome.DONE,
                 "",
                 read.index(),
                 read.invokedNanos(),
@@ -167,10 +169,11 @@ final class WorkloadStoryTest {
     throw new AssertionError("no object was read after it had been changed twice");
   }
 
-  private static @Nullable Operation replacedBefore(Operation read, List<Operation> operations) {
+  private static @Nullable RecordedOperation replacedBefore(
+      RecordedOperation read, List<RecordedOperation> operations) {
     var changes =
         operations.stream()
-            .filter(Operation::isAcknowledgedChange)
+            .filter(RecordedOperation::isAcknowledgedChange)
             .filter(change -> change.key().equals(read.key()) && change.content() != null)
             .filter(change -> change.returnedNanos() < read.invokedNanos())
             .toList();

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.chaos.history.OperationKind;
-import dev.skein.chaos.history.Outcome;
+import dev.skein.chaos.history.OperationOutcome;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnreachableException;
 import java.time.Duration;
@@ -34,7 +34,7 @@ class ErrorClassifierTest {
           WRITE           | 503 | This node is joining or starting its part of a  | NOT_DONE
           """)
   void onlyWhatSurelyHadNoEffectIsNotUnknown(
-      OperationKind kind, int status, String words, Outcome outcome) {
+      OperationKind kind, int status, String words, OperationOutcome outcome) {
     assertThat(ErrorClassifier.outcome(kind, new ApiException(status, words))).isEqualTo(outcome);
   }
 
@@ -43,7 +43,7 @@ class ErrorClassifierTest {
     assertThat(
             ErrorClassifier.outcome(
                 OperationKind.WRITE, new UnreachableException("no daemon", null)))
-        .isEqualTo(Outcome.NOT_DONE);
+        .isEqualTo(OperationOutcome.NOT_DONE);
   }
 
   @Test

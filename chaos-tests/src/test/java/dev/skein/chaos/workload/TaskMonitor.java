@@ -1,9 +1,9 @@
 package dev.skein.chaos.workload;
 
 import dev.skein.chaos.check.ClusterSnapshot;
-import dev.skein.chaos.check.Convergence;
-import dev.skein.chaos.check.SlotUniqueness;
-import dev.skein.chaos.check.UniqueEndpoints;
+import dev.skein.chaos.check.ConvergenceCheck;
+import dev.skein.chaos.check.UniqueEndpointsCheck;
+import dev.skein.chaos.check.UniqueSlotsCheck;
 import dev.skein.chaos.check.Verdict;
 import java.io.IOException;
 import java.time.Duration;
@@ -21,31 +21,31 @@ public final class TaskMonitor implements AutoCloseable {
   private static final long LOOK_NANOS = Duration.ofMillis(200).toNanos();
   private static final Duration STOP = Duration.ofSeconds(60);
 
-  private final List<Observer> observers;
+  private final List<ManagerObserver> observers;
   private final Predicate<String> included;
   private final LongSupplier nanoTime;
-  private final SlotUniqueness slots;
-  private final UniqueEndpoints endpoints = new UniqueEndpoints();
+  private final UniqueSlotsCheck slots;
+  private final UniqueEndpointsCheck endpoints = new UniqueEndpointsCheck();
   private final Thread thread;
   private @Nullable ClusterSnapshot latest;
   private volatile boolean stopped;
 
   private TaskMonitor(
-      List<Observer> observers,
+      List<ManagerObserver> observers,
       Predicate<String> included,
       Duration overlapMax,
       LongSupplier nanoTime) {
     this.observers = observers;
     this.included = included;
     this.nanoTime = nanoTime;
-    this.slots = new SlotUniqueness(overlapMax);
+    this.slots = new UniqueSlotsCheck(overlapMax);
     this.thread = Thread.ofPlatform().daemon().name("monitor").unstarted(this::run);
   }
 
   /// Starts to poll.
   ///
   /// @param included selects services by name
-  /// @param overlapMax as for [SlotUniqueness]
+  /// @param overlapMax as for [UniqueSlotsCheck]
   /// @param answerSeconds time limit for an answer
   /// @param nanoTime monotonic clock in nanoseconds
   public static TaskMonitor start(
@@ -55,7 +55,9 @@ public final class TaskMonitor implements AutoCloseable {
       int answerSeconds,
       LongSupplier nanoTime) {
     var observers =
-        managers.stream().map(manager -> new Observer(manager, answerSeconds, nanoTime)).toList();
+        managers.stream()
+            .map(manager -> new ManagerObserver(manager, answerSeconds, nanoTime))
+            .toList();
     var monitor = new TaskMonitor(observers, included, overlapMax, nanoTime);
     monitor.thread.start();
     return monitor;
@@ -87,8 +89,8 @@ public final class TaskMonitor implements AutoCloseable {
 
   private synchronized Verdict convergence(long sinceNanos) {
     return latest == null || latest.nanos() - sinceNanos < 0
-        ? new Verdict.Undecided(Convergence.CHECK, "no manager has told what there is")
-        : Convergence.check(latest);
+        ? new Verdict.Undecided(ConvergenceCheck.CHECK, "no manager has told what there is")
+        : ConvergenceCheck.check(latest);
   }
 
   /// Waits until the running tasks match the desired ones, in a snapshot taken after this call.

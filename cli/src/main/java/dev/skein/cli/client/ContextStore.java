@@ -32,7 +32,7 @@ public final class ContextStore {
   ///
   /// @param tls null without TLS
   public record Context(
-      String name, String description, Endpoint endpoint, @Nullable TlsFiles tls) {}
+      String name, String description, DaemonAddress endpoint, @Nullable TlsFiles tls) {}
 
   public ContextStore(Map<String, String> environment) {
     this.environment = environment;
@@ -45,7 +45,7 @@ public final class ContextStore {
 
   /// The name of the context that applies without options.
   public String current() throws IOException {
-    if (Endpoint.isGiven(null, environment)) {
+    if (DaemonAddress.isGiven(null, environment)) {
       return DEFAULT;
     }
     String named = UserText.pasted(environment.getOrDefault(VARIABLE, ""));
@@ -109,7 +109,7 @@ public final class ContextStore {
       return new Context(
           name,
           text(own.resolve("description")),
-          Endpoint.parse(text(own.resolve("host"))),
+          DaemonAddress.parse(text(own.resolve("host"))),
           Files.exists(own.resolve("key.pem"))
               ? new TlsFiles(own.resolve("ca.pem"), own.resolve("cert.pem"), own.resolve("key.pem"))
               : null);

@@ -26,8 +26,8 @@ public final class DevClusterFinder {
   /// @param manager the address that the daemon joins; empty if it founds a swarm
   /// @return null unless the daemon is a node of the local cluster, or joins one
   public static @Nullable String address(
-      Endpoint daemon, String manager, Map<String, String> environment) throws IOException {
-    if (!(daemon instanceof Endpoint.Unix unix)) {
+      DaemonAddress daemon, String manager, Map<String, String> environment) throws IOException {
+    if (!(daemon instanceof DaemonAddress.Unix unix)) {
       return null;
     }
     Path socket = Path.of(unix.path()).toAbsolutePath().normalize();
@@ -54,8 +54,9 @@ public final class DevClusterFinder {
 
   /// What to do if containers don't run on a daemon: null unless it is a node of a local cluster
   /// that is not isolated.
-  public static @Nullable String containerAdvice(Endpoint daemon, Map<String, String> environment) {
-    if (!(daemon instanceof Endpoint.Unix unix)) {
+  public static @Nullable String containerAdvice(
+      DaemonAddress daemon, Map<String, String> environment) {
+    if (!(daemon instanceof DaemonAddress.Unix unix)) {
       return null;
     }
     Path socket = Path.of(unix.path()).toAbsolutePath().normalize();
@@ -80,10 +81,10 @@ public final class DevClusterFinder {
 
   /// The URL of the page, which any of its managers serves; null unless the daemon is a node of a
   /// local cluster with such a port.
-  public static @Nullable String page(Endpoint daemon, Map<String, String> environment)
+  public static @Nullable String page(DaemonAddress daemon, Map<String, String> environment)
       throws IOException {
     Path file = pagePort(root(environment));
-    return daemon.toString().startsWith(Endpoint.unix(root(environment)) + "/")
+    return daemon.toString().startsWith(DaemonAddress.unix(root(environment)) + "/")
             && Files.exists(file)
         ? "http://skein.localhost:" + Files.readString(file).strip()
         : null;
@@ -92,9 +93,10 @@ public final class DevClusterFinder {
   /// A warning for each port of these services that a daemon's local cluster can't have on
   /// localhost, where the user would reach another program instead.
   public static List<String> portWarnings(
-      Endpoint daemon, Map<String, String> environment, List<String> services) throws IOException {
+      DaemonAddress daemon, Map<String, String> environment, List<String> services)
+      throws IOException {
     Path table = portTable(root(environment));
-    if (!daemon.toString().startsWith(Endpoint.unix(root(environment)) + "/")
+    if (!daemon.toString().startsWith(DaemonAddress.unix(root(environment)) + "/")
         || !Files.exists(table)) {
       return List.of();
     }
@@ -142,7 +144,7 @@ public final class DevClusterFinder {
   }
 
   /// The local cluster's first manager that accepts connections, or null.
-  static Endpoint.@Nullable Unix manager(Map<String, String> environment) {
+  static DaemonAddress.@Nullable Unix manager(Map<String, String> environment) {
     Path root = root(environment);
     if (!Files.isDirectory(root)) {
       return null;
@@ -156,7 +158,7 @@ public final class DevClusterFinder {
     sockets.sort(null);
     for (Path socket : sockets) {
       if (Files.exists(socket) && !isAbandoned(socket)) {
-        return new Endpoint.Unix(socket.toString());
+        return new DaemonAddress.Unix(socket.toString());
       }
     }
     return null;

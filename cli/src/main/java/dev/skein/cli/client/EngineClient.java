@@ -49,7 +49,7 @@ public final class EngineClient implements Closeable, TypedClient {
 
   private static final String JSON = "application/json";
 
-  private final Connector connector;
+  private final DaemonConnector connector;
   private final AtomicLong linesRead = new AtomicLong();
   private int timeoutSeconds;
   private volatile @Nullable HttpConnection connection;
@@ -58,26 +58,26 @@ public final class EngineClient implements Closeable, TypedClient {
 
   /// @param tls the client's certificate and trusted authorities for a TCP endpoint; null for plain
   ///     TCP and for Unix endpoints
-  public EngineClient(Endpoint endpoint, @Nullable TlsFiles tls) {
+  public EngineClient(DaemonAddress endpoint, @Nullable TlsFiles tls) {
     this(endpoint, tls, ANSWER_TIMEOUT_SECONDS);
   }
 
   /// As the other constructor, with a time limit.
   ///
   /// @param timeoutSeconds maximum time for an answer, from 1
-  public EngineClient(Endpoint endpoint, @Nullable TlsFiles tls, int timeoutSeconds) {
-    this.connector = new Connector(endpoint, tls);
+  public EngineClient(DaemonAddress endpoint, @Nullable TlsFiles tls, int timeoutSeconds) {
+    this.connector = new DaemonConnector(endpoint, tls);
     this.timeoutSeconds = timeoutSeconds;
   }
 
   /// Shows a token with all further requests; null for none.
-  public EngineClient with(@Nullable Login given) {
+  public EngineClient with(@Nullable ApiLogin given) {
     connector.use(given);
     return this;
   }
 
   /// The daemon's address.
-  public Endpoint endpoint() {
+  public DaemonAddress endpoint() {
     return connector.endpoint();
   }
 

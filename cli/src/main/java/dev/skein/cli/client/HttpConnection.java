@@ -49,25 +49,25 @@ final class HttpConnection implements Closeable {
   }
 
   /// @param token is sent with each request, and never without TLS over TCP
-  static HttpConnection open(Endpoint endpoint, @Nullable TlsFiles tls, @Nullable ApiToken token)
-      throws IOException {
+  static HttpConnection open(
+      DaemonAddress endpoint, @Nullable TlsFiles tls, @Nullable ApiToken token) throws IOException {
     // Not a type switch: linking one takes several milliseconds at each start.
-    if (endpoint instanceof Endpoint.Unix(String path)) {
+    if (endpoint instanceof DaemonAddress.Unix(String path)) {
 
       SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(path));
       return new HttpConnection(
           channel, Channels.newInputStream(channel), Channels.newOutputStream(channel), token);
     }
-    if (endpoint instanceof Endpoint.Ssh ssh) {
+    if (endpoint instanceof DaemonAddress.Ssh ssh) {
       SshChannel channel = SshChannel.open(ssh);
       return new HttpConnection(channel, channel.in(), channel.out(), token);
     }
-    Socket socket = connect((Endpoint.Tcp) endpoint, tls, token);
+    Socket socket = connect((DaemonAddress.Tcp) endpoint, tls, token);
     return new HttpConnection(socket, socket.getInputStream(), socket.getOutputStream(), token);
   }
 
-  private static Socket connect(Endpoint.Tcp tcp, @Nullable TlsFiles tls, @Nullable ApiToken token)
-      throws IOException {
+  private static Socket connect(
+      DaemonAddress.Tcp tcp, @Nullable TlsFiles tls, @Nullable ApiToken token) throws IOException {
     if (tls != null) {
       return TlsConnector.connect(tcp, tls, CONNECT_TIMEOUT_MS);
     }

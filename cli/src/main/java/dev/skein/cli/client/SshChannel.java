@@ -34,18 +34,18 @@ public final class SshChannel implements Closeable {
   private static volatile boolean outlastsSignals;
   private static volatile boolean dying;
 
-  private final Endpoint.Ssh endpoint;
+  private final DaemonAddress.Ssh endpoint;
   private final Process ssh;
   private volatile boolean answered;
   private volatile boolean closed;
 
-  private SshChannel(Endpoint.Ssh endpoint, Process ssh) {
+  private SshChannel(DaemonAddress.Ssh endpoint, Process ssh) {
     this.endpoint = endpoint;
     this.ssh = ssh;
   }
 
   /// @param control the socket of ssh's master process, in a private directory
-  private record Login(Endpoint.Ssh endpoint, Path control, List<Process> sessions) {
+  private record Login(DaemonAddress.Ssh endpoint, Path control, List<Process> sessions) {
     boolean hasRoom() {
       sessions.removeIf(session -> !session.isAlive());
       return sessions.size() < SESSIONS_MAX && Files.exists(control);
@@ -53,7 +53,7 @@ public final class SshChannel implements Closeable {
   }
 
   /// Returns when the user is logged in, so that no time limit runs while ssh asks.
-  static synchronized SshChannel open(Endpoint.Ssh endpoint) throws IOException {
+  static synchronized SshChannel open(DaemonAddress.Ssh endpoint) throws IOException {
     Login login = null;
     for (Login each : LOGINS) {
       login = each.endpoint.equals(endpoint) && each.hasRoom() ? each : login;
@@ -64,7 +64,7 @@ public final class SshChannel implements Closeable {
     return new SshChannel(endpoint, session);
   }
 
-  private static Login logIn(Endpoint.Ssh endpoint) throws IOException {
+  private static Login logIn(DaemonAddress.Ssh endpoint) throws IOException {
     if (LOGINS.isEmpty()) {
       Runtime.getRuntime().addShutdownHook(new Thread(SshChannel::logOutAtSignal, "log-out"));
     }
@@ -92,7 +92,7 @@ public final class SshChannel implements Closeable {
 
   /// Forwards a port of this machine's loopback to an address of the other machine, for as long as
   /// the login lasts. Returns that port: the same number if it is free.
-  public static synchronized int forward(Endpoint.Ssh endpoint, String host, int port)
+  public static synchronized int forward(DaemonAddress.Ssh endpoint, String host, int port)
       throws IOException {
     Login login = LOGINS.isEmpty() ? logIn(endpoint) : LOGINS.getLast();
     int local = port;
@@ -115,7 +115,7 @@ public final class SshChannel implements Closeable {
   }
 
   /// `setsid` keeps `^C` from it, so that the command decides how its connections end.
-  static List<String> session(Endpoint.Ssh endpoint, Path control) {
+  static List<String> session(DaemonAddress.Ssh endpoint, Path control) {
     List<String> words = ssh(endpoint, control, "-T", "-oControlMaster=no", "-oBatchMode=yes");
     words.addFirst("setsid");
     // The other machine's shell reads the command. A socket's path has no quotes.
@@ -124,7 +124,7 @@ public final class SshChannel implements Closeable {
     return words;
   }
 
-  private static List<String> ssh(Endpoint.Ssh endpoint, Path control, String... options) {
+  private static List<String> ssh(DaemonAddress.Ssh endpoint, Path control, String... options) {
     List<String> words = new ArrayList<>(List.of("ssh", "-a", "-x", "-S", control.toString()));
     words.addAll(List.of("-oClearAllForwardings=yes", "-oRemoteCommand=none"));
     words.addAll(List.of(options));

@@ -1,7 +1,7 @@
 package dev.skein.cli.client;
 
 import dev.skein.model.ApiToken;
-import dev.skein.model.KeyFiles;
+import dev.skein.model.PemKeyReader;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -23,7 +23,8 @@ final class TlsConnector {
   private TlsConnector() {}
 
   /// Connects to a manager's API port.
-  static Socket connect(Endpoint.Tcp endpoint, ApiToken token, int timeoutMs) throws IOException {
+  static Socket connect(DaemonAddress.Tcp endpoint, ApiToken token, int timeoutMs)
+      throws IOException {
     if (token.rootDigest().isEmpty()) {
       throw new IOException("the token is cut short: it lacks the part after its dot");
     }
@@ -39,7 +40,8 @@ final class TlsConnector {
   }
 
   /// Connects with a client certificate. The daemon's must be from the authority and name the host.
-  static Socket connect(Endpoint.Tcp endpoint, TlsFiles files, int timeoutMs) throws IOException {
+  static Socket connect(DaemonAddress.Tcp endpoint, TlsFiles files, int timeoutMs)
+      throws IOException {
     SSLContext context;
     try {
       context = context(files);
@@ -54,7 +56,7 @@ final class TlsConnector {
   }
 
   private static Socket connect(
-      Endpoint.Tcp endpoint, SSLContext context, SSLParameters parameters, int timeoutMs)
+      DaemonAddress.Tcp endpoint, SSLContext context, SSLParameters parameters, int timeoutMs)
       throws IOException {
     Socket plain = new Socket();
     try {
@@ -82,16 +84,16 @@ final class TlsConnector {
     own.load(null, null);
     own.setKeyEntry(
         "client",
-        KeyFiles.privateKey(files.key()),
+        PemKeyReader.privateKey(files.key()),
         new char[0],
-        KeyFiles.certificates(files.cert()).toArray(Certificate[]::new));
+        PemKeyReader.certificates(files.cert()).toArray(Certificate[]::new));
     KeyManagerFactory keys = KeyManagerFactory.getInstance("PKIX");
     keys.init(own, new char[0]);
 
     KeyStore trusted = KeyStore.getInstance("PKCS12");
     trusted.load(null, null);
     int count = 0;
-    for (Certificate authority : KeyFiles.certificates(files.ca())) {
+    for (Certificate authority : PemKeyReader.certificates(files.ca())) {
       trusted.setCertificateEntry("ca" + count++, authority);
     }
     TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");

@@ -5,7 +5,7 @@ import com.google.gson.JsonObject;
 import com.google.protobuf.Message;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.format.Json;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,7 +56,7 @@ public sealed interface TypedClient permits EngineClient {
   /// @return the answer; `prototype` if it is empty
   default <M extends Message> M post(String target, @Nullable Message request, M prototype)
       throws IOException {
-    if (request != null && Features.beyond(Features.PROGRAM, request) != null) {
+    if (request != null && FeatureLevels.beyond(FeatureLevels.PROGRAM, request) != null) {
       throw new IOException(
           "Nothing was changed: the object has settings that this client does not know. Use a"
               + " client that is as new as the daemon.");

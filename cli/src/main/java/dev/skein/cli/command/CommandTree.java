@@ -10,23 +10,23 @@ import dev.skein.cli.command.context.ContextCommands;
 import dev.skein.cli.command.copy.CopyCommand;
 import dev.skein.cli.command.dashboard.DashboardCommand;
 import dev.skein.cli.command.doctor.DoctorCommand;
-import dev.skein.cli.command.doctor.SupportBundle;
+import dev.skein.cli.command.doctor.SupportBundleCommand;
 import dev.skein.cli.command.image.ImageCommands;
 import dev.skein.cli.command.image.LoginCommands;
 import dev.skein.cli.command.network.NetworkCommands;
 import dev.skein.cli.command.node.NodeCommands;
 import dev.skein.cli.command.route.RouteCommands;
 import dev.skein.cli.command.service.ServiceCommands;
-import dev.skein.cli.command.service.ServiceLogs;
+import dev.skein.cli.command.service.ServiceLogsCommand;
 import dev.skein.cli.command.stack.StackCommands;
 import dev.skein.cli.command.swarm.SwarmCommands;
-import dev.skein.cli.command.system.DialStdio;
+import dev.skein.cli.command.system.DialStdioCommand;
 import dev.skein.cli.command.system.EventsCommand;
 import dev.skein.cli.command.system.InfoCommand;
 import dev.skein.cli.command.system.VersionCommand;
 import dev.skein.cli.command.task.ExecCommand;
 import dev.skein.cli.command.task.StatsCommands;
-import dev.skein.cli.command.task.TaskInspection;
+import dev.skein.cli.command.task.TaskInspectCommand;
 import dev.skein.cli.command.volume.VolumeCommands;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Entry;
@@ -53,12 +53,12 @@ final class CommandTree {
         new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
         new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
         new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
-        new Entry("task", "Inspect and migrate tasks", TaskInspection::group),
+        new Entry("task", "Inspect and migrate tasks", TaskInspectCommand::group),
         new Entry("image", "Manage the images of this node", ImageCommands::group),
         new Entry("user", "Manage users and their roles", UserCommands::group),
         new Entry("token", "Manage the tokens of users", TokenCommands::group),
         new Entry("context", "Manage names for daemons", ContextCommands::group),
-        new Entry("system", "Commands for other programs", DialStdio::group),
+        new Entry("system", "Commands for other programs", DialStdioCommand::group),
         new Entry("login", "Log in to a registry", LoginCommands::login),
         new Entry("logout", "Log out from a registry", LoginCommands::logout),
         new Entry("dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
@@ -68,7 +68,7 @@ final class CommandTree {
         new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
         new Entry("cp", "Copy files to or from a task or a volume", CopyCommand::leaf),
         new Entry("console", "Attach to a virtual machine's console", ExecCommand::console),
-        new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),
+        new Entry("logs", "Show what a service or task has printed", ServiceLogsCommand::leaf),
         new Entry("stats", "Show what tasks use", StatsCommands::everyTask),
         new Entry("top", "Show what nodes and services use", StatsCommands::cluster),
         new Entry("usage", "Show what services and nodes have used", UsageCommand::command),
@@ -78,7 +78,9 @@ final class CommandTree {
         new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
         new Entry("doctor", "Check the nodes and say what to do", DoctorCommand::leaf),
         new Entry(
-            "support-bundle", "Pack logs, metrics and state, without secrets", SupportBundle::leaf),
+            "support-bundle",
+            "Pack logs, metrics and state, without secrets",
+            SupportBundleCommand::leaf),
         new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
         new Entry("completion", "Print a completion script for a shell", CompletionCommand::leaf),
         new Entry("daemon", "Run the daemon of this node", () -> CommandTree.provided("daemon")),

@@ -3,9 +3,9 @@ package dev.skein.cli.command;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import dev.skein.cli.client.ContextStore;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.command.stack.StackTarget;
+import dev.skein.cli.command.stack.StackArgument;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.ArgumentParser;
 import dev.skein.cli.framework.Command;
@@ -153,7 +153,7 @@ final class CompletionCommand {
     }
     Naming naming = leaf.naming();
     if (Naming.PROJECT.equals(naming)) {
-      var services = StackTarget.servicesHere(context).keySet();
+      var services = StackArgument.servicesHere(context).keySet();
       return services.isEmpty() ? fromDaemon(context, "/skein/v1/stacks", "Name") : services;
     }
     if (naming != null && naming.route().isEmpty()) {
@@ -179,7 +179,7 @@ final class CompletionCommand {
   }
 
   private static EngineClient client(CommandContext context) {
-    if (context.endpoint() instanceof Endpoint.Ssh ssh) {
+    if (context.endpoint() instanceof DaemonAddress.Ssh ssh) {
       context.requireOwnProcess();
       return new EngineClient(ssh.withoutPrompts(), null, SSH_ANSWER_SECONDS).with(context.login());
     }

@@ -10,11 +10,11 @@ import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Failures;
+import dev.skein.cli.framework.FailureMessages;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Help;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.Suggestion;
+import dev.skein.model.TypoSuggestion;
 import dev.skein.template.TemplateException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -83,7 +83,7 @@ public final class Program {
       context.err().println(e.getMessage());
       return ExitCode.USAGE;
     } catch (IOException e) {
-      return Failures.report(context, e);
+      return FailureMessages.report(context, e);
     } catch (OutOfMemoryError e) {
       context.err().println("The answer is too large for this client: narrow it with --filter.");
       return ExitCode.FAILURE;
@@ -115,7 +115,8 @@ public final class Program {
       if (instead != null) {
         throw new UsageException("'" + word + "' is not a command. Use " + instead);
       }
-      String near = Suggestion.nearest(word, group.entries().stream().map(Entry::name).toList());
+      String near =
+          TypoSuggestion.nearest(word, group.entries().stream().map(Entry::name).toList());
       throw new UsageException(
           (word.startsWith("-") ? "unknown flag: " + word : "'" + word + "' is not a command")
               + (near == null ? "" : ". Did you mean '" + near + "'?"));

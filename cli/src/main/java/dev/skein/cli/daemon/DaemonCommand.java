@@ -3,8 +3,8 @@ package dev.skein.cli.daemon;
 import static java.util.Objects.requireNonNullElse;
 
 import dev.skein.api.http.ApiConfig;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.DevClusterFinder;
-import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.command.system.VersionCommand;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -16,7 +16,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.host.jvm.CarrierThreads;
 import dev.skein.host.jvm.IdleMemory;
-import dev.skein.host.process.Priority;
+import dev.skein.host.process.DaemonPriority;
 import dev.skein.model.Quantity;
 import dev.skein.node.Daemon;
 import dev.skein.node.process.DaemonOptions;
@@ -149,7 +149,7 @@ public final class DaemonCommand implements CommandProvider {
     Runnable die = () -> Runtime.getRuntime().halt(ExitCode.FAILURE);
     Thread.setDefaultUncaughtExceptionHandler(
         new FailFast(() -> context.interrupts().await(0), die));
-    Priority.raise();
+    DaemonPriority.raise();
     try (var _ = CarrierThreads.watch();
         var daemon = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
       var memory = new IdleMemory();
@@ -223,7 +223,7 @@ public final class DaemonCommand implements CommandProvider {
         given != null
             ? Path.of(given).toAbsolutePath()
             : switch (context.ownEndpoint()) {
-              case Endpoint.Unix unix -> Path.of(unix.path()).toAbsolutePath();
+              case DaemonAddress.Unix unix -> Path.of(unix.path()).toAbsolutePath();
               default ->
                   throw new UsageException(
                       "the daemon serves a unix socket; for TCP see --api-listen");

@@ -148,9 +148,9 @@ public final class DevCluster {
     SHARED,
     /// As `SHARED`, with a [Gateway] for the routes.
     ROUTED,
-    /// Each has its own, see [Isolation], and nothing leads out.
+    /// Each has its own, see [NodeIsolation], and nothing leads out.
     SEALED,
-    /// Each has its own, with an [Uplink] and a [Gateway].
+    /// Each has its own, with an [HostUplink] and a [Gateway].
     CONNECTED;
 
     boolean isolates() {
@@ -172,7 +172,7 @@ public final class DevCluster {
 
   /// Creates a cluster of managers `m1`, `m2`, … and workers `w1`, `w2`, …
   ///
-  /// @param isolated whether each node has its own network and disk, see [Isolation]
+  /// @param isolated whether each node has its own network and disk, see [NodeIsolation]
   /// @param spec the swarm's spec, in the format of Docker's API
   public void up(int managers, int workers, boolean isolated, JsonObject spec, Setup setup)
       throws IOException {
@@ -181,7 +181,7 @@ public final class DevCluster {
 
   void up(int managers, int workers, Layout layout, JsonObject spec, Setup setup)
       throws IOException {
-    if (!nodes().isEmpty() || Isolation.of(root).exists()) {
+    if (!nodes().isEmpty() || NodeIsolation.of(root).exists()) {
       throw new FailureException(
           "there already is a local cluster (%s); remove it first: skein dev down".formatted(root));
     }
@@ -222,21 +222,21 @@ public final class DevCluster {
 
   /// Creates the network between isolated nodes, and returns how its addresses begin.
   private String isolate(Layout layout) throws IOException {
-    var missing = Isolation.missing();
+    var missing = NodeIsolation.missing();
     if (missing.isPresent()) {
       throw new FailureException(missing.get());
     }
     if (layout == Layout.CONNECTED && Programs.find("nft").isEmpty()) {
       throw new FailureException("isolated nodes need nft: apt-get install nftables");
     }
-    var isolation = Isolation.of(root);
+    var isolation = NodeIsolation.of(root);
     isolation.create();
     if (layout == Layout.SEALED) {
-      isolation.address(Isolation.NETWORK + Isolation.ROUTER);
-      return Isolation.NETWORK;
+      isolation.address(NodeIsolation.NETWORK + NodeIsolation.ROUTER);
+      return NodeIsolation.NETWORK;
     }
-    var network = new Uplink(root).create();
-    isolation.address(network + (Isolation.ROUTER - 1));
+    var network = new HostUplink(root).create();
+    isolation.address(network + (NodeIsolation.ROUTER - 1));
     return network;
   }
 
@@ -247,7 +247,7 @@ public final class DevCluster {
       if (layout.isolates()) {
         // Applications keep their volumes on the disk; experiments only fill it.
         var disk = layout == Layout.CONNECTED ? "20G" : "1G";
-        Isolation.of(root).add(node, network + Isolation.ROUTER, disk);
+        NodeIsolation.of(root).add(node, network + NodeIsolation.ROUTER, disk);
       }
       node.create(setup.prepare(node));
       Files.write(
@@ -386,7 +386,7 @@ public final class DevCluster {
           () -> {
             if (node.isIsolated()) {
               // A process that waits for a frozen disk can't be killed.
-              Isolation.thaw(node);
+              NodeIsolation.thaw(node);
             }
             node.signalAll("CONT");
             node.signalAll("KILL");
@@ -395,8 +395,8 @@ public final class DevCluster {
     for (var node : nodes) {
       attempt(failures, () -> remove(node));
     }
-    attempt(failures, new Uplink(root)::remove);
-    attempt(failures, Isolation.of(root)::remove);
+    attempt(failures, new HostUplink(root)::remove);
+    attempt(failures, NodeIsolation.of(root)::remove);
     // A node may have had other ids, or an unreadable disk.
     attempt(failures, TaskLeftovers::sweepCgroups);
     if (!failures.isEmpty()) {

@@ -168,7 +168,7 @@ public final class DevCommands implements CommandProvider {
     var words = new ArrayList<>(List.of("--dashboard-listen", page + ":" + pagePort));
     words.addAll(options);
     Files.write(node.optionsFile(), words);
-    var variables = new HashMap<>(HostServices.proxyVariables(context.environment()));
+    var variables = new HashMap<>(HostDnsAndProxies.proxyVariables(context.environment()));
     variables.put(LabEndpoints.SOCKET_VARIABLE, LabSocket.path(root).toString());
     if (node.isIsolated() && NodeContainerd.isInstalled() && !namesContainerd(context)) {
       variables.putAll(new NodeContainerd(node).create());
@@ -185,8 +185,8 @@ public final class DevCommands implements CommandProvider {
 
   private static void warnOfObstacles(CommandContext context, DevCluster cluster)
       throws IOException {
-    new Uplink(cluster.root()).obstacle().ifPresent(context::warn);
-    if (!HostServices.canResolve()) {
+    new HostUplink(cluster.root()).obstacle().ifPresent(context::warn);
+    if (!HostDnsAndProxies.canResolve()) {
       context.warn("the nodes can't resolve names: /etc/resolv.conf has no IPv4 name server");
     }
     if (!NodeContainerd.isInstalled() && !namesContainerd(context)) {
@@ -218,7 +218,7 @@ public final class DevCommands implements CommandProvider {
       out.println("  export SKEIN_HOST=" + host);
     }
     out.println("To remove it:         skein dev down");
-    if (new Uplink(cluster.root()).exists()) {
+    if (new HostUplink(cluster.root()).exists()) {
       out.println("Published ports answer on localhost, and at each node's address.");
     } else if (!context.root()) {
       out.println(

@@ -1,6 +1,6 @@
 package dev.skein.cli.dev;
 
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
@@ -68,12 +68,12 @@ public record DevNode(String name, String address, Path directory) {
   }
 
   public EngineClient client() {
-    return new EngineClient(Endpoint.unix(socket()), null, ANSWER_SECONDS);
+    return new EngineClient(DaemonAddress.unix(socket()), null, ANSWER_SECONDS);
   }
 
   /// Its place in the Raft group; null if its daemon does not answer soon.
   @Nullable LabPulse pulse() {
-    try (var client = new EngineClient(Endpoint.unix(socket()), null, PULSE_SECONDS)) {
+    try (var client = new EngineClient(DaemonAddress.unix(socket()), null, PULSE_SECONDS)) {
       return client.get("/skein/v1/lab/pulse", LabPulse.getDefaultInstance());
     } catch (IOException e) {
       return null;
@@ -86,8 +86,8 @@ public record DevNode(String name, String address, Path directory) {
   }
 
   /// The isolation of its cluster, which is the parent directory.
-  private Isolation isolation() {
-    return Isolation.of(directory.resolveSibling("."));
+  private NodeIsolation isolation() {
+    return NodeIsolation.of(directory.resolveSibling("."));
   }
 
   /// Whether it has its own network and disk.
@@ -102,7 +102,8 @@ public record DevNode(String name, String address, Path directory) {
 
   /// Returns a command that runs in the node's network; without words, its prefix.
   public List<String> inside(String... words) {
-    List<String> prefix = isIsolated() ? Isolation.inside(isolation().namespace(name)) : List.of();
+    List<String> prefix =
+        isIsolated() ? NodeIsolation.inside(isolation().namespace(name)) : List.of();
     return Stream.concat(prefix.stream(), Stream.of(words)).toList();
   }
 
@@ -151,7 +152,7 @@ public record DevNode(String name, String address, Path directory) {
             "the network of %s is gone, as after a restart of the machine: skein dev down, and up again"
                 .formatted(name));
       }
-      Isolation.mount(this);
+      NodeIsolation.mount(this);
       new NodeContainerd(this).start();
     }
     var command = new ArrayList<>(inside("setsid", launcher, "daemon"));

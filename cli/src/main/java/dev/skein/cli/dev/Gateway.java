@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 
 /// The process on the host that serves a local cluster and outlives each of its nodes. It runs the
-/// [PublishedPorts], the [DashboardPort] and the [LabSocket].
+/// [LoopbackForwarder], the [DashboardPort] and the [LabSocket].
 public final class Gateway {
   private Gateway() {}
 
@@ -65,6 +65,6 @@ public final class Gateway {
       DashboardPort.open(root);
       LabSocket.listen(root);
     }
-    new PublishedPorts(root).serve();
+    new LoopbackForwarder(root).serve();
   }
 }

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 @RealTime
 final class LabSocket {
   private final DevCluster cluster;
-  private final ClusterWatch watch;
+  private final TimelinePoller watch;
   private final LabExercises exercises;
 
   /// Two kills must not each count on the other's manager.
@@ -37,7 +37,7 @@ final class LabSocket {
   private LabSocket(Path root) {
     var launcher = System.getenv().getOrDefault("SKEIN_LAUNCHER", "");
     cluster = new DevCluster(root, launcher, System::nanoTime, Interrupts.NONE);
-    watch = new ClusterWatch(cluster);
+    watch = new TimelinePoller(cluster);
     exercises = new LabExercises(cluster, launcher);
   }
 

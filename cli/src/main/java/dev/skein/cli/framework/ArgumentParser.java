@@ -1,6 +1,6 @@
 package dev.skein.cli.framework;
 
-import dev.skein.model.Suggestion;
+import dev.skein.model.TypoSuggestion;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;
@@ -33,12 +33,12 @@ public final class ArgumentParser {
   /// @param argumentsMin how many arguments the command needs; switches leave it these
   /// @throws UsageException for an unknown option, or a missing or invalid value
   public Arguments parse(List<String> words, int argumentsMin) {
-    SwitchValues values =
-        new SwitchValues(interspersed ? 0 : Math.max(1, argumentsMin), Integer.MAX_VALUE);
+    BooleanFlagValues values =
+        new BooleanFlagValues(interspersed ? 0 : Math.max(1, argumentsMin), Integer.MAX_VALUE);
     Arguments parsed = parse(words, values);
     int missing = argumentsMin - parsed.positional().size();
     if (interspersed && missing > 0 && missing <= values.taken().size()) {
-      values = new SwitchValues(0, values.taken().size() - missing);
+      values = new BooleanFlagValues(0, values.taken().size() - missing);
       parsed = parse(words, values);
     }
     for (String taken : values.taken()) {
@@ -52,7 +52,7 @@ public final class ArgumentParser {
     return parse(words, 0);
   }
 
-  private Arguments parse(List<String> words, SwitchValues values) {
+  private Arguments parse(List<String> words, BooleanFlagValues values) {
     int end = interspersed ? words.indexOf(END_OF_OPTIONS) : -1;
     List<String> read = end < 0 ? words : words.subList(0, end);
     Arguments parsed = new Arguments();
@@ -87,10 +87,10 @@ public final class ArgumentParser {
   }
 
   public CommandSpec spec() {
-    return spec(new SwitchValues(0, 0));
+    return spec(new BooleanFlagValues(0, 0));
   }
 
-  private CommandSpec spec(SwitchValues values) {
+  private CommandSpec spec(BooleanFlagValues values) {
     CommandSpec spec = CommandSpec.create();
     spec.parser()
         .overwrittenOptionsAllowed(true)
@@ -146,7 +146,7 @@ public final class ArgumentParser {
     }
     int equals = word.indexOf('=');
     String name = word.substring(2, equals < 0 ? word.length() : equals);
-    String near = Suggestion.nearest(name, flags.stream().map(Flag::name).toList());
+    String near = TypoSuggestion.nearest(name, flags.stream().map(Flag::name).toList());
     return new UsageException(
         "unknown flag: --" + name + (near == null ? "" : ". Did you mean --" + near + "?"));
   }

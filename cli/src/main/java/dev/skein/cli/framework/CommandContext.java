@@ -1,10 +1,10 @@
 package dev.skein.cli.framework;
 
 import com.google.gson.JsonElement;
+import dev.skein.cli.client.ApiLogin;
 import dev.skein.cli.client.ContextStore;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Login;
 import dev.skein.cli.client.TlsFiles;
 import dev.skein.cli.format.Json;
 import dev.skein.model.RealTime;
@@ -41,7 +41,7 @@ public final class CommandContext {
   private @Nullable String tlsCert;
   private @Nullable String tlsKey;
   private @Nullable List<Integer> size;
-  private @Nullable Login login;
+  private @Nullable ApiLogin login;
   private boolean shared;
   private boolean shareable = true;
 
@@ -106,7 +106,7 @@ public final class CommandContext {
   /// the system's daemon serves a user who has none.
   public void preferThisMachine() {
     if (contextName == null && (host == null || host.isEmpty())) {
-      host = UsageException.unless(() -> Endpoint.ofThisMachine(environment, root)).toString();
+      host = UsageException.unless(() -> DaemonAddress.ofThisMachine(environment, root)).toString();
     }
   }
 
@@ -133,7 +133,7 @@ public final class CommandContext {
     return new ContextStore.Context(
         ContextStore.DEFAULT,
         "SKEIN_HOST, the local cluster or your own daemon",
-        UsageException.unless(() -> Endpoint.of(host, environment, root)),
+        UsageException.unless(() -> DaemonAddress.of(host, environment, root)),
         givenTls());
   }
 
@@ -148,7 +148,7 @@ public final class CommandContext {
       String name = contextName();
       return name.equals(ContextStore.DEFAULT) ? null : contexts().get(name);
     } catch (IOException e) {
-      throw new UsageException(Failures.message(e));
+      throw new UsageException(FailureMessages.message(e));
     }
   }
 
@@ -306,43 +306,43 @@ public final class CommandContext {
   /// The daemon's address.
   ///
   /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed, or the context is missing
-  public Endpoint endpoint() {
-    Endpoint manager = tokensManager();
+  public DaemonAddress endpoint() {
+    DaemonAddress manager = tokensManager();
     if (manager != null) {
       return manager;
     }
     ContextStore.Context stored = storedContext();
     return stored != null
         ? stored.endpoint()
-        : UsageException.unless(() -> Endpoint.of(host, environment, root));
+        : UsageException.unless(() -> DaemonAddress.of(host, environment, root));
   }
 
   /// The token of `SKEIN_TOKEN` or `SKEIN_TOKEN_FILE`; null without one.
   ///
   /// @throws UsageException if it is unusable
-  public @Nullable Login login() {
-    if (login == null && Login.isGiven(environment)) {
+  public @Nullable ApiLogin login() {
+    if (login == null && ApiLogin.isGiven(environment)) {
       // The resident client must hold no token.
       requireOwnProcess();
       boolean isNamed =
-          Endpoint.isGiven(host, environment)
+          DaemonAddress.isGiven(host, environment)
               || contextName != null
               || !environment.getOrDefault(ContextStore.VARIABLE, "").isBlank();
-      login = UsageException.unless(() -> Login.of(environment, !isNamed));
+      login = UsageException.unless(() -> ApiLogin.of(environment, !isNamed));
     }
     return login;
   }
 
-  private @Nullable Endpoint tokensManager() {
-    Login given = login();
+  private @Nullable DaemonAddress tokensManager() {
+    ApiLogin given = login();
     return given == null ? null : given.endpoint();
   }
 
   /// The API address for a daemon started here. Never a socket of the local cluster.
   ///
   /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed
-  public Endpoint ownEndpoint() {
-    return UsageException.unless(() -> Endpoint.ofDaemon(host, environment, root));
+  public DaemonAddress ownEndpoint() {
+    return UsageException.unless(() -> DaemonAddress.ofDaemon(host, environment, root));
   }
 
   /// The TLS files for the daemon; null for plain TCP.
@@ -371,8 +371,8 @@ public final class CommandContext {
   ///
   /// @param timeoutSeconds maximum time for an answer, from 1
   public EngineClient client(int timeoutSeconds) {
-    Endpoint endpoint = endpoint();
-    if (!(endpoint instanceof Endpoint.Unix(String path) && path.startsWith("/"))) {
+    DaemonAddress endpoint = endpoint();
+    if (!(endpoint instanceof DaemonAddress.Unix(String path) && path.startsWith("/"))) {
       // The resident client has another working directory, and must hold no keys.
       requireOwnProcess();
     }

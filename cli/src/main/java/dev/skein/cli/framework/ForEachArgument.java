@@ -38,7 +38,7 @@ public final class ForEachArgument {
       } catch (UnreachableException e) {
         throw e;
       } catch (IOException e) {
-        code = Math.max(code, Failures.report(context, e));
+        code = Math.max(code, FailureMessages.report(context, e));
       }
     }
     return code;

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param scratch a directory of `workspace`
 public record BuilderProgram(
-    Path program, Map<String, String> environment, Workspace workspace, Path scratch) {
+    Path program, Map<String, String> environment, CommandWorkspace workspace, Path scratch) {
   /// A daemon that takes longer to answer a question counts as absent.
   private static final int ANSWER_SECONDS = 30;
 

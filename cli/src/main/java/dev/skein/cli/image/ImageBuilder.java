@@ -37,7 +37,7 @@ public record ImageBuilder(Kind kind, BuilderProgram tool) {
   ///
   /// @throws Missing if there is none
   public static ImageBuilder find(
-      Map<String, String> environment, Workspace workspace, Path scratch, Choice choice)
+      Map<String, String> environment, CommandWorkspace workspace, Path scratch, Choice choice)
       throws IOException {
     var chosen = environment.getOrDefault(VARIABLE, "");
     if (!chosen.isEmpty() && !NAMES.contains(new File(chosen).getName())) {

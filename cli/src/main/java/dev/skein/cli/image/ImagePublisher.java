@@ -146,7 +146,7 @@ public final class ImagePublisher {
   /// The first failure ends the other builds.
   private Map<BuildSpec, StoredImage> run(List<Job> jobs) throws IOException {
     try (var threads = Executors.newFixedThreadPool(BUILDS_AT_ONCE);
-        var workspace = new Workspace()) {
+        var workspace = new CommandWorkspace()) {
       var builder = ImageBuilder.find(context.environment(), workspace, cache.scratch(), _ -> true);
       var results = new ExecutorCompletionService<Map.Entry<BuildSpec, StoredImage>>(threads);
       for (var job : jobs) {

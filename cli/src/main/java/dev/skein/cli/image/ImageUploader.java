@@ -1,6 +1,6 @@
 package dev.skein.cli.image;
 
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.host.oci.ArchiveWriter;
@@ -99,7 +99,8 @@ public final class ImageUploader {
 
   /// Uploads a blob. An uncompressed layer is compressed on its way to another host.
   private void upload(Blob blob, Meter meter) throws IOException {
-    var gzip = blob.mediaType().endsWith(".tar") && !(client.endpoint() instanceof Endpoint.Unix);
+    var gzip =
+        blob.mediaType().endsWith(".tar") && !(client.endpoint() instanceof DaemonAddress.Unix);
     var _ =
         client.transmit(
             "PUT",
@@ -149,7 +150,7 @@ public final class ImageUploader {
 
   private Meter begin(String name, List<Blob> blobs) throws IOException {
     var bytes = blobs.stream().mapToLong(Blob::size).sum();
-    if (client.endpoint() instanceof Endpoint.Tcp && NativeCrypto.useFor(bytes)) {
+    if (client.endpoint() instanceof DaemonAddress.Tcp && NativeCrypto.useFor(bytes)) {
       client.close();
     }
     return new Meter(name, bytes);

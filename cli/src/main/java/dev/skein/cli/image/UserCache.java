@@ -64,12 +64,14 @@ public record UserCache(Map<String, String> environment, Instant now) {
     try (var listing = Files.list(directory)) {
       for (var file : listing.toList()) {
         var kept =
-            file.getFileName().toString().startsWith(Workspace.PREFIX) ? TEMPORARY_KEPT : KEPT;
+            file.getFileName().toString().startsWith(CommandWorkspace.PREFIX)
+                ? TEMPORARY_KEPT
+                : KEPT;
         if (Files.getLastModifiedTime(file).toInstant().isBefore(now.minus(kept))) {
           FileTree.delete(file);
         }
       }
-      var next = Files.write(Files.createTempFile(directory, Workspace.PREFIX, ""), lines);
+      var next = Files.write(Files.createTempFile(directory, CommandWorkspace.PREFIX, ""), lines);
       AtomicFile.rename(next, directory.resolve(name));
     } catch (IOException _) {
       // The next command takes longer.

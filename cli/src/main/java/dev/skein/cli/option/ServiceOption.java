@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.format.Json;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 public final class ServiceOption {
   private final SpecPart part;
   private final String field;
-  private final ValueType type;
+  private final OptionType type;
   private final String key;
   private final String label;
   private final List<Object> defaults = new ArrayList<>();
@@ -36,7 +36,7 @@ public final class ServiceOption {
   /// @param field the name in the API's JSON
   /// @param key the Compose key as a path below the service, such as `deploy.mode`; "" for none
   /// @param label of the line in `service inspect --pretty`; "" for none
-  ServiceOption(SpecPart part, String field, ValueType type, String key, String label) {
+  ServiceOption(SpecPart part, String field, OptionType type, String key, String label) {
     this.part = part;
     this.field = field;
     this.type = type;
@@ -132,7 +132,7 @@ public final class ServiceOption {
     return part.path(field);
   }
 
-  ValueType type() {
+  OptionType type() {
     return type;
   }
 
@@ -150,9 +150,9 @@ public final class ServiceOption {
   }
 
   /// Writes the value that a service of a Compose file gives the option, if it gives a valid one.
-  public void convert(Setting service, JsonObject spec) {
+  public void convert(ComposeKey service, JsonObject spec) {
     for (String each : olderKey.isEmpty() ? List.of(key) : List.of(olderKey, key)) {
-      Setting given = service.at(each);
+      ComposeKey given = service.at(each);
       if (given.isSet()) {
         type.reader().apply(given).ifPresent(value -> Json.set(spec, path(), value));
       }

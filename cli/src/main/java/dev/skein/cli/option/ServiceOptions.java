@@ -1,5 +1,19 @@
 package dev.skein.cli.option;
 
+import static dev.skein.cli.option.OptionType.BYTES;
+import static dev.skein.cli.option.OptionType.COMMAND;
+import static dev.skein.cli.option.OptionType.COUNT;
+import static dev.skein.cli.option.OptionType.CPUS;
+import static dev.skein.cli.option.OptionType.DURATION;
+import static dev.skein.cli.option.OptionType.LIMIT;
+import static dev.skein.cli.option.OptionType.PAIRS;
+import static dev.skein.cli.option.OptionType.POSITIVE_DURATION;
+import static dev.skein.cli.option.OptionType.RATIO;
+import static dev.skein.cli.option.OptionType.SWITCH;
+import static dev.skein.cli.option.OptionType.TEXT;
+import static dev.skein.cli.option.OptionType.TEXTS;
+import static dev.skein.cli.option.OptionType.TEXT_SET;
+import static dev.skein.cli.option.OptionType.choice;
 import static dev.skein.cli.option.SpecPart.AUTOSCALE;
 import static dev.skein.cli.option.SpecPart.BACKUP;
 import static dev.skein.cli.option.SpecPart.CONTAINER;
@@ -17,25 +31,11 @@ import static dev.skein.cli.option.SpecPart.SCHEDULE;
 import static dev.skein.cli.option.SpecPart.SERVICE;
 import static dev.skein.cli.option.SpecPart.UPDATE;
 import static dev.skein.cli.option.SpecPart.VM;
-import static dev.skein.cli.option.ValueType.BYTES;
-import static dev.skein.cli.option.ValueType.COMMAND;
-import static dev.skein.cli.option.ValueType.COUNT;
-import static dev.skein.cli.option.ValueType.CPUS;
-import static dev.skein.cli.option.ValueType.DURATION;
-import static dev.skein.cli.option.ValueType.LIMIT;
-import static dev.skein.cli.option.ValueType.PAIRS;
-import static dev.skein.cli.option.ValueType.POSITIVE_DURATION;
-import static dev.skein.cli.option.ValueType.RATIO;
-import static dev.skein.cli.option.ValueType.SWITCH;
-import static dev.skein.cli.option.ValueType.TEXT;
-import static dev.skein.cli.option.ValueType.TEXTS;
-import static dev.skein.cli.option.ValueType.TEXT_SET;
-import static dev.skein.cli.option.ValueType.choice;
 
-import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.framework.HealthTests;
+import dev.skein.cli.framework.HealthCheckSyntax;
 import dev.skein.model.CommandWords;
 import dev.skein.model.Defaults;
 import dev.skein.model.Quantity;
@@ -69,30 +69,30 @@ public final class ServiceOptions {
   private static final String NONE = "";
 
   /// A Compose file may write -1 for no limit.
-  private static final ValueType MEMORY_LIMIT =
+  private static final OptionType MEMORY_LIMIT =
       BYTES.read(given -> given.read(text -> text.equals("-1") ? 0 : Quantity.bytes(text)));
 
-  private static final ValueType PIDS_LIMIT =
+  private static final OptionType PIDS_LIMIT =
       LIMIT.read(given -> given.integer().map(most -> Math.max(0, most)));
 
-  private static final ValueType ALIASES =
+  private static final OptionType ALIASES =
       TEXT_SET.named("name").shownEach((sheet, _, alias) -> sheet.item(alias.getAsString()));
 
   /// Has no flag of its own: `--backup-keep` sets all four counts.
-  private static final ValueType SNAPSHOTS = COUNT.read(Setting::smallCount);
+  private static final OptionType SNAPSHOTS = COUNT.read(ComposeKey::smallCount);
 
-  private static final ValueType LOAD =
-      ValueType.single(ValueType.Kind.DOUBLE, "decimal", ServiceOptions::load);
+  private static final OptionType LOAD =
+      OptionType.single(OptionType.Kind.DOUBLE, "decimal", ServiceOptions::load);
 
-  private static final ValueType PERCENT =
-      ValueType.single(
-          ValueType.Kind.DOUBLE, "percent", text -> load(text.replaceFirst("%\\z", "")));
+  private static final OptionType PERCENT =
+      OptionType.single(
+          OptionType.Kind.DOUBLE, "percent", text -> load(text.replaceFirst("%\\z", "")));
 
   /// A Compose file has a list, or one text as the flag has.
-  private static final ValueType BACKUP_COMMAND =
+  private static final OptionType BACKUP_COMMAND =
       COMMAND.read(
           given ->
-              given.value() instanceof Value.Scalar
+              given.value() instanceof ComposeValue.Scalar
                   ? given.read(CommandWords::split)
                   : Optional.of(given.texts()));
 
@@ -125,13 +125,13 @@ public final class ServiceOptions {
           row(CONTAINER, "Image", TEXT, NONE, NONE)
               .flag("image", "Image that tasks run")
               .onlyForUpdate(),
-          row(CONTAINER, "Command", ContainerTypes.ENTRYPOINT, "entrypoint", "Command")
+          row(CONTAINER, "Command", ContainerOptionTypes.ENTRYPOINT, "entrypoint", "Command")
               .flag("entrypoint", "Program with leading arguments")
               .exportsZero(),
           row(CONTAINER, "Args", COMMAND, "command", "Args")
               .flag("args", "Arguments of the command, as one text")
               .onlyForUpdate(),
-          row(CONTAINER, "Env", ContainerTypes.ENVIRONMENT, "environment", "Env")
+          row(CONTAINER, "Env", ContainerOptionTypes.ENVIRONMENT, "environment", "Env")
               .flag("env", 'e', "Set an environment variable")
               .addAndRemove("Add or change an environment variable", "Remove a variable"),
           row(CONTAINER, "Dir", TEXT, "working_dir", "Dir")
@@ -160,10 +160,15 @@ public final class ServiceOptions {
               .flag(
                   "privileged",
                   "Give containers all capabilities and devices, on nodes that allow it"),
-          row(CONTAINER, "HostPID", ContainerTypes.HOST_PID, "pid", "HostPID")
+          row(CONTAINER, "HostPID", ContainerOptionTypes.HOST_PID, "pid", "HostPID")
               .flag("pid", "Whose processes containers see; host only on nodes that allow it"),
           row(CONTAINER, "IPCShareable", SWITCH, NONE, "IPCShareable"),
-          row(CONTAINER, "OomScoreAdj", ContainerTypes.OOM_SCORE, "oom_score_adj", "OomScoreAdj")
+          row(
+                  CONTAINER,
+                  "OomScoreAdj",
+                  ContainerOptionTypes.OOM_SCORE,
+                  "oom_score_adj",
+                  "OomScoreAdj")
               .flag(
                   "oom-score-adj",
                   "How soon a node out of memory kills the containers, -1000 to 1000"),
@@ -173,7 +178,7 @@ public final class ServiceOptions {
           row(CONTAINER, "ShmSize", BYTES, "shm_size", "ShmSize")
               .flag("shm-size", "Size of /dev/shm")
               .byDefault("64M"),
-          row(CONTAINER, "Privileges", SecurityTypes.PRIVILEGES, "security_opt", "Privileges")
+          row(CONTAINER, "Privileges", SecurityOptionTypes.PRIVILEGES, "security_opt", "Privileges")
               .flag(
                   "security-opt",
                   "no-new-privileges[=false], seccomp=default|unconfined|FILE or"
@@ -183,33 +188,33 @@ public final class ServiceOptions {
           row(
                   CONTAINER,
                   "CapabilityAdd",
-                  SecurityTypes.ADDED_CAPABILITIES,
+                  SecurityOptionTypes.ADDED_CAPABILITIES,
                   "cap_add",
                   "CapabilityAdd")
               .flag("cap-add", "Add a Linux capability, or ALL"),
           row(
                   CONTAINER,
                   "CapabilityDrop",
-                  SecurityTypes.DROPPED_CAPABILITIES,
+                  SecurityOptionTypes.DROPPED_CAPABILITIES,
                   "cap_drop",
                   "CapabilityDrop")
               .flag("cap-drop", "Drop a Linux capability, or ALL"),
-          row(CONTAINER, "Hosts", ContainerTypes.HOSTS, "extra_hosts", "Hosts")
+          row(CONTAINER, "Hosts", ContainerOptionTypes.HOSTS, "extra_hosts", "Hosts")
               .listFlag("host", "a name of /etc/hosts", "NAME:ADDRESS"),
-          row(DNS, "Nameservers", ContainerTypes.NAMES, "dns", "DNS Nameservers")
+          row(DNS, "Nameservers", ContainerOptionTypes.NAMES, "dns", "DNS Nameservers")
               .listFlag("dns", "a DNS server", "ADDRESS"),
-          row(DNS, "Search", ContainerTypes.NAMES, "dns_search", "DNS Search")
+          row(DNS, "Search", ContainerOptionTypes.NAMES, "dns_search", "DNS Search")
               .listFlag("dns-search", "a DNS search domain", "DOMAIN"),
-          row(DNS, "Options", ContainerTypes.NAMES, "dns_opt", "DNS Options")
+          row(DNS, "Options", ContainerOptionTypes.NAMES, "dns_opt", "DNS Options")
               .listFlag("dns-option", "a DNS option", "NAME[:VALUE]"),
-          row(CONTAINER, "Ulimits", ContainerTypes.ULIMITS, "ulimits", "Ulimit")
+          row(CONTAINER, "Ulimits", ContainerOptionTypes.ULIMITS, "ulimits", "Ulimit")
               .listFlag("ulimit", "a ulimit", "NAME=SOFT[:HARD]"),
-          row(CONTAINER, "Devices", ContainerTypes.DEVICES, "devices", "Device")
+          row(CONTAINER, "Devices", ContainerOptionTypes.DEVICES, "devices", "Device")
               .listFlag("device", "a device of the node", "PATH[:PATH][:rwm]"),
-          row(CONTAINER, "Mounts", ContainerTypes.MOUNTS, NONE, "Mount")
+          row(CONTAINER, "Mounts", ContainerOptionTypes.MOUNTS, NONE, "Mount")
               .flag("mount", "Add a mount: type=volume|bind|tmpfs|image,source=,target=[,readonly]")
               .addAndRemove("Remove a mount by its target"),
-          row(LOG, "Name", ContainerTypes.LOG_DRIVER, "logging.driver", "Log Driver")
+          row(LOG, "Name", ContainerOptionTypes.LOG_DRIVER, "logging.driver", "Log Driver")
               .flag("log-driver", "json-file or local; logs stay on the nodes with any other too"),
           // Maps come last, because each has a heading of its own.
           row(LOG, "Options", PAIRS, "logging.options", "Log Options")
@@ -217,7 +222,7 @@ public final class ServiceOptions {
           row(
                   CONTAINER,
                   "Sysctls",
-                  ValueType.pairs(gone -> gone.split("=", 2)[0]),
+                  OptionType.pairs(gone -> gone.split("=", 2)[0]),
                   "sysctls",
                   "Sysctls")
               .flag("sysctl", "Set a kernel setting of the container: NAME=VALUE")
@@ -225,17 +230,27 @@ public final class ServiceOptions {
 
   public static final OptionGroup HEALTH_OPTIONS =
       new OptionGroup(
-          row(HEALTH, "Test", COMMAND.named("string").parsed(HealthTests::shell), NONE, "Test")
+          row(
+                  HEALTH,
+                  "Test",
+                  COMMAND.named("string").parsed(HealthCheckSyntax::shell),
+                  NONE,
+                  "Test")
               .flag(
                   "health-cmd",
                   "A line for the shell, run beside a task: the task is healthy when it exits with"
                       + " 0"),
-          row(HEALTH, "Test", COMMAND.named("[port]/path").parsed(HealthTests::http), NONE, NONE)
+          row(
+                  HEALTH,
+                  "Test",
+                  COMMAND.named("[port]/path").parsed(HealthCheckSyntax::http),
+                  NONE,
+                  NONE)
               .flag(
                   "health-http",
                   "A task is healthy when it answers this with a status of 200 to 399; the port is"
                       + " a target port, by default the first"),
-          row(HEALTH, "Test", COMMAND.named("port").parsed(HealthTests::tcp), NONE, NONE)
+          row(HEALTH, "Test", COMMAND.named("port").parsed(HealthCheckSyntax::tcp), NONE, NONE)
               .flag(
                   "health-tcp", "A task is healthy when it takes a connection to this target port"),
           row(HEALTH, "Interval", POSITIVE_DURATION, "healthcheck.interval", "Interval")
@@ -281,7 +296,7 @@ public final class ServiceOptions {
           row(
                   PLACEMENT,
                   "Constraints",
-                  PlacementTypes.CONSTRAINTS,
+                  PlacementOptionTypes.CONSTRAINTS,
                   "deploy.placement.constraints",
                   "Constraint")
               .flag("constraint", "Where tasks may run, for example node.labels.disk==ssd")
@@ -289,7 +304,7 @@ public final class ServiceOptions {
           row(
                   PLACEMENT,
                   "Preferences",
-                  PlacementTypes.PREFERENCES,
+                  PlacementOptionTypes.PREFERENCES,
                   "deploy.placement.preferences",
                   "Spread")
               .flag("placement-pref", "How tasks are spread, for example spread=node.labels.zone")
@@ -333,7 +348,7 @@ public final class ServiceOptions {
           row(
                   RESERVATIONS,
                   "GenericResources",
-                  PlacementTypes.GENERIC_RESOURCES,
+                  PlacementOptionTypes.GENERIC_RESOURCES,
                   "deploy.resources.reservations.generic_resources",
                   "Generic Resources")
               .flag("generic-resource", "Generic resource for each task, for example gpu=1")
@@ -441,7 +456,7 @@ public final class ServiceOptions {
 
   public static final OptionGroup VM_OPTIONS =
       new OptionGroup(
-          row(VM, "CPUs", VmTypes.PROCESSORS, "x-skein.vm.cpus", "CPUs")
+          row(VM, "CPUs", VmOptionTypes.PROCESSORS, "x-skein.vm.cpus", "CPUs")
               .flag("cpus", "Processors of a virtual machine")
               .byDefault("the image's, or 1"),
           row(VM, "MemoryBytes", BYTES, "x-skein.vm.memory", "Memory")
@@ -473,17 +488,22 @@ public final class ServiceOptions {
               .flag("machine-type", "QEMU's machine type, for example pc-q35-7.2"),
           row(VM, "CPUModel", TEXT, "x-skein.vm.cpu_model", "CPU Model")
               .flag("cpu-model", "QEMU's CPU model, for example Nehalem"),
-          row(VM, "SSHKeys", VmTypes.SSH_KEYS, "x-skein.vm.ssh_keys", "SSH Key")
+          row(VM, "SSHKeys", VmOptionTypes.SSH_KEYS, "x-skein.vm.ssh_keys", "SSH Key")
               .flag("ssh-key", "Public keys that may log in to a virtual machine")
               .addAndRemove("Add public keys", "Remove keys by their file or comment"),
-          row(VM, "UserData", VmTypes.USER_DATA, "x-skein.vm.user_data", "User Data")
+          row(VM, "UserData", VmOptionTypes.USER_DATA, "x-skein.vm.user_data", "User Data")
               .flag("user-data", "Data for a virtual machine's cloud-init; \"\" for none"),
           // An export never has this key, because the row above takes the field.
-          row(VM, "UserData", VmTypes.USER_DATA_FILE, "x-skein.vm.user_data_file", NONE),
+          row(VM, "UserData", VmOptionTypes.USER_DATA_FILE, "x-skein.vm.user_data_file", NONE),
           row(VM, "PCIDevices", TEXT_SET.named("address"), "x-skein.vm.pci_devices", "PCI Devices")
               .flag("pci-device", "Pass a node's PCI device to a virtual machine: 0000:01:00.0")
               .addAndRemove("Add a PCI device", "Remove a PCI device"),
-          row(VM, "Arguments", VmTypes.QEMU_ARGUMENTS, "x-skein.vm.qemu_args", "QEMU Arguments")
+          row(
+                  VM,
+                  "Arguments",
+                  VmOptionTypes.QEMU_ARGUMENTS,
+                  "x-skein.vm.qemu_args",
+                  "QEMU Arguments")
               .flag(
                   "qemu-arg", "An argument of QEMU, in place of the earlier ones; \"\" for none"));
 
@@ -599,7 +619,7 @@ public final class ServiceOptions {
   }
 
   private static ServiceOption row(
-      SpecPart part, String field, ValueType type, String key, String label) {
+      SpecPart part, String field, OptionType type, String key, String label) {
     return new ServiceOption(part, field, type, key, label);
   }
 

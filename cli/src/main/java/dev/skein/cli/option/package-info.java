@@ -1,6 +1,6 @@
 /// The options of a service, each declared once.
 ///
-/// A row of [ServiceOptions] names a field of the spec and its [ValueType]. The row also gives the
+/// A row of [ServiceOptions] names a field of the spec and its [OptionType]. The row also gives the
 /// option's flag, its Compose key and its label in `service inspect --pretty`. The commands,
 /// the Compose conversion and `stack export` walk the rows, and add only the rules that span
 /// several options.

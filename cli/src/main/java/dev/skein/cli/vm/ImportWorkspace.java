@@ -6,7 +6,7 @@ import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.image.BuildProgress;
 import dev.skein.cli.image.BuilderProgram;
-import dev.skein.cli.image.Workspace;
+import dev.skein.cli.image.CommandWorkspace;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.SpoolFile;
@@ -30,14 +30,17 @@ public final class ImportWorkspace {
   private static final byte[] ZEROS = new byte[CHUNK_BYTES];
   private static final int STEP_BYTES = 32 << 20;
 
-  private final Workspace workspace;
+  private final CommandWorkspace workspace;
   private final Path directory;
   private final Map<String, String> environment;
   private final BuildProgress activity;
   private int files;
 
   public ImportWorkspace(
-      Workspace workspace, Path parent, Map<String, String> environment, BuildProgress activity)
+      CommandWorkspace workspace,
+      Path parent,
+      Map<String, String> environment,
+      BuildProgress activity)
       throws IOException {
     this.workspace = workspace;
     this.environment = environment;

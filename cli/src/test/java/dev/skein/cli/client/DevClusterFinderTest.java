@@ -15,8 +15,8 @@ class DevClusterFinderTest {
   @Test
   void adviceIsOnlyForTheNodesOfTheLocalCluster(@TempDir Path root) throws IOException {
     var environment = Map.of("SKEIN_DEV_ROOT", root.toString());
-    var node = Endpoint.unix(Files.createDirectory(root.resolve("m1")).resolve("skein.sock"));
-    var other = Endpoint.parse("/run/other.sock");
+    var node = DaemonAddress.unix(Files.createDirectory(root.resolve("m1")).resolve("skein.sock"));
+    var other = DaemonAddress.parse("/run/other.sock");
     assertThat(DevClusterFinder.containerAdvice(node, environment))
         .endsWith("sudo skein dev up --isolated");
     assertThat(DevClusterFinder.containerAdvice(other, environment)).isNull();

@@ -50,7 +50,7 @@ class EngineClientTest {
                     Answer.stream(
                         "application/json",
                         "[1,2,3,\"a longer one\"]".getBytes(StandardCharsets.UTF_8)));
-        EngineClient client = new EngineClient(Endpoint.unix(socket), null)) {
+        EngineClient client = new EngineClient(DaemonAddress.unix(socket), null)) {
       assertThat(client.list("/a")).hasSize(4);
       assertThat(client.list("/b")).hasSize(4);
       assertThat(daemon.requests()).hasSize(2);
@@ -63,14 +63,15 @@ class EngineClientTest {
     var text = new ApiToken(credential, "0f".repeat(32), List.of("[::1]:7443", "m2:7443")).text();
     var file = Files.writeString(directory.resolve("t"), text + "\r\n", StandardCharsets.UTF_16);
 
-    assertThat(Login.of(Map.of("SKEIN_TOKEN_FILE", file.toString()), true).endpoints())
-        .containsExactly(new Endpoint.Tcp("::1", 7443), new Endpoint.Tcp("m2", 7443));
-    assertThat(Login.of(Map.of("SKEIN_TOKEN", text), false).endpoint()).isNull();
-    assertThatThrownBy(() -> Login.of(Map.of("SKEIN_TOKEN", ""), true))
+    assertThat(ApiLogin.of(Map.of("SKEIN_TOKEN_FILE", file.toString()), true).endpoints())
+        .containsExactly(new DaemonAddress.Tcp("::1", 7443), new DaemonAddress.Tcp("m2", 7443));
+    assertThat(ApiLogin.of(Map.of("SKEIN_TOKEN", text), false).endpoint()).isNull();
+    assertThatThrownBy(() -> ApiLogin.of(Map.of("SKEIN_TOKEN", ""), true))
         .hasMessage("SKEIN_TOKEN is empty: give it a value, or unset it");
-    assertThatThrownBy(() -> Login.of(Map.of("SKEIN_TOKEN_FILE", text), true))
+    assertThatThrownBy(() -> ApiLogin.of(Map.of("SKEIN_TOKEN_FILE", text), true))
         .hasMessage("SKEIN_TOKEN_FILE: it holds a token and not a file's name: use SKEIN_TOKEN");
-    assertThatThrownBy(() -> Login.of(Map.of("SKEIN_TOKEN", text, "SKEIN_TOKEN_FILE", "t"), true))
+    assertThatThrownBy(
+            () -> ApiLogin.of(Map.of("SKEIN_TOKEN", text, "SKEIN_TOKEN_FILE", "t"), true))
         .hasMessage("set either SKEIN_TOKEN or SKEIN_TOKEN_FILE");
   }
 
@@ -89,8 +90,8 @@ class EngineClientTest {
                         request.target().equals("/old") ? old : old + "\r\nX-Skein-Tokens: true",
                         "[1]".getBytes(StandardCharsets.UTF_8),
                         false));
-        EngineClient client = new EngineClient(Endpoint.unix(socket), null)) {
-      client.with(Login.of(Map.of("SKEIN_TOKEN", text), false));
+        EngineClient client = new EngineClient(DaemonAddress.unix(socket), null)) {
+      client.with(ApiLogin.of(Map.of("SKEIN_TOKEN", text), false));
       assertThat(client.list("/new")).hasSize(1);
       assertThatThrownBy(() -> client.list("/old")).hasMessageContaining("too old for tokens");
       assertThat(client.with(null).list("/old")).hasSize(1);
@@ -103,7 +104,7 @@ class EngineClientTest {
     var answers = new ArrayDeque<>(List.of("[{\"a\":1},2]", "null", "", "{}", "[1,", "[1] 2"));
     try (FakeDaemon daemon =
             new FakeDaemon(socket, request -> Answer.json(200, answers.removeFirst()));
-        EngineClient client = new EngineClient(Endpoint.unix(socket), null)) {
+        EngineClient client = new EngineClient(DaemonAddress.unix(socket), null)) {
       assertThat(client.list("/two")).hasSize(2);
       assertThat(client.list("/null")).isEmpty();
       assertThat(client.list("/empty")).isEmpty();
@@ -127,28 +128,30 @@ class EngineClientTest {
             "XDG_RUNTIME_DIR", directory.resolve("run").toString());
     Path own = directory.resolve("run/skein/skein.sock");
     Path second = directory.resolve("m2/skein.sock");
-    assertThat(Endpoint.of(null, environment, false)).isEqualTo(Endpoint.unix(own));
+    assertThat(DaemonAddress.of(null, environment, false)).isEqualTo(DaemonAddress.unix(own));
     // A daemon that was killed leaves its socket's file.
     try (var killed = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       killed.bind(UnixDomainSocketAddress.of(directory.resolve("m1/skein.sock")));
     }
     try (var m2 = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       m2.bind(UnixDomainSocketAddress.of(second));
-      assertThat(Endpoint.of(null, environment, false)).isEqualTo(Endpoint.unix(second));
-      assertThat(Endpoint.of("unix:///x", environment, false)).isEqualTo(new Endpoint.Unix("/x"));
+      assertThat(DaemonAddress.of(null, environment, false)).isEqualTo(DaemonAddress.unix(second));
+      assertThat(DaemonAddress.of("unix:///x", environment, false))
+          .isEqualTo(new DaemonAddress.Unix("/x"));
       try (var daemon = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
         daemon.bind(UnixDomainSocketAddress.of(own));
-        assertThat(Endpoint.of(null, environment, false)).isEqualTo(Endpoint.unix(own));
+        assertThat(DaemonAddress.of(null, environment, false)).isEqualTo(DaemonAddress.unix(own));
       }
       Files.delete(own);
-      assertThat(Endpoint.of(null, environment, false)).isEqualTo(Endpoint.unix(second));
+      assertThat(DaemonAddress.of(null, environment, false)).isEqualTo(DaemonAddress.unix(second));
       // A daemon that is started does not take the local cluster's socket.
-      assertThat(Endpoint.ofDaemon(null, environment, false)).isEqualTo(Endpoint.unix(own));
+      assertThat(DaemonAddress.ofDaemon(null, environment, false))
+          .isEqualTo(DaemonAddress.unix(own));
       // The user's own node only restarts.
       Files.createFile(
           Files.createDirectories(directory.resolve(".local/share/skein/node"))
               .resolve("node.txt"));
-      assertThat(Endpoint.of(null, environment, false)).isEqualTo(Endpoint.unix(own));
+      assertThat(DaemonAddress.of(null, environment, false)).isEqualTo(DaemonAddress.unix(own));
     }
   }
 
@@ -156,7 +159,7 @@ class EngineClientTest {
   void aDaemonThatDoesNotAnswerIsGivenUpInTime() throws IOException {
     try (ServerSocket silent = new ServerSocket(0, 5, InetAddress.getLoopbackAddress());
         EngineClient client =
-            new EngineClient(new Endpoint.Tcp("127.0.0.1", silent.getLocalPort()), null, 1)) {
+            new EngineClient(new DaemonAddress.Tcp("127.0.0.1", silent.getLocalPort()), null, 1)) {
       assertThatThrownBy(() -> client.object("/info"))
           .isInstanceOf(UnreachableException.class)
           .hasMessageContaining("did not answer within 1 s");
@@ -177,7 +180,7 @@ class EngineClientTest {
   void aBrokenAnswerIsReportedAsSuch(String answer) throws Exception {
     try (ServerSocket server = new ServerSocket(0, 5, InetAddress.getLoopbackAddress());
         EngineClient client =
-            new EngineClient(new Endpoint.Tcp("127.0.0.1", server.getLocalPort()), null)) {
+            new EngineClient(new DaemonAddress.Tcp("127.0.0.1", server.getLocalPort()), null)) {
       Thread peer = Thread.ofPlatform().start(() -> answerOnce(server, answer));
       assertThatThrownBy(() -> client.object("/info"))
           .isInstanceOf(UnreachableException.class)
@@ -209,24 +212,25 @@ class EngineClientTest {
     "tcp://[::1],tcp://[::1]:2376"
   })
   void endpointsHaveSeveralForms(String text, String expected) {
-    assertThat(Endpoint.parse(text)).hasToString(expected);
+    assertThat(DaemonAddress.parse(text)).hasToString(expected);
   }
 
   @ParameterizedTest
   @ValueSource(
       strings = {"unix://", "h:1", "tcp://", "tcp://h:0", "tcp://h:70000", "tcp://h:x", "http://h"})
   void aBadEndpointIsNamed(String text) {
-    assertThatThrownBy(() -> Endpoint.parse(text)).hasMessageContaining("\"" + text + "\"");
+    assertThatThrownBy(() -> DaemonAddress.parse(text)).hasMessageContaining("\"" + text + "\"");
   }
 
   @Test
   void theDefaultEndpointIsTheUsersOwn() {
-    assertThat(Endpoint.of(null, Map.of(), true)).hasToString("unix:///run/skein/skein.sock");
-    assertThat(Endpoint.of(null, Map.of("XDG_RUNTIME_DIR", "/run/user/7"), false))
+    assertThat(DaemonAddress.of(null, Map.of(), true)).hasToString("unix:///run/skein/skein.sock");
+    assertThat(DaemonAddress.of(null, Map.of("XDG_RUNTIME_DIR", "/run/user/7"), false))
         .hasToString("unix:///run/user/7/skein/skein.sock");
-    assertThat(Endpoint.of("tcp://a:1", Map.of("SKEIN_HOST", "tcp://b:1"), true))
+    assertThat(DaemonAddress.of("tcp://a:1", Map.of("SKEIN_HOST", "tcp://b:1"), true))
         .hasToString("tcp://a:1");
-    assertThatThrownBy(() -> Endpoint.of(null, Map.of(), false)).hasMessageContaining("SKEIN_HOST");
+    assertThatThrownBy(() -> DaemonAddress.of(null, Map.of(), false))
+        .hasMessageContaining("SKEIN_HOST");
   }
 
   @Test
@@ -258,7 +262,7 @@ class EngineClientTest {
       TlsFiles files =
           TlsFiles.of(null, null, null, Map.of("SKEIN_CERT_PATH", directory.toString()));
       try (EngineClient client =
-          new EngineClient(new Endpoint.Tcp("127.0.0.1", server.getLocalPort()), files)) {
+          new EngineClient(new DaemonAddress.Tcp("127.0.0.1", server.getLocalPort()), files)) {
         JsonArray expected = new JsonArray();
         expected.add(7L);
         assertThat(client.list("/x")).isEqualTo(expected);
@@ -274,7 +278,7 @@ class EngineClientTest {
     TlsFiles files = TlsFiles.of(null, null, null, Map.of("SKEIN_CERT_PATH", directory.toString()));
     try (ServerSocket server = new ServerSocket(0, 5, InetAddress.getLoopbackAddress());
         EngineClient client =
-            new EngineClient(new Endpoint.Tcp("127.0.0.1", server.getLocalPort()), files)) {
+            new EngineClient(new DaemonAddress.Tcp("127.0.0.1", server.getLocalPort()), files)) {
       var failure =
           CompletableFuture.supplyAsync(() -> catchThrowable(() -> client.object("/info")));
       try (var accepted = server.accept()) {
@@ -290,7 +294,7 @@ class EngineClientTest {
   @Test
   void aMissingTlsFileIsNamed() throws IOException {
     TlsFiles files = TlsFiles.of(null, null, null, Map.of("SKEIN_CERT_PATH", directory.toString()));
-    try (EngineClient client = new EngineClient(new Endpoint.Tcp("127.0.0.1", 1), files)) {
+    try (EngineClient client = new EngineClient(new DaemonAddress.Tcp("127.0.0.1", 1), files)) {
       assertThatThrownBy(() -> client.object("/info"))
           .hasMessageEndingWith(directory.resolve("key.pem") + " does not exist.");
     }

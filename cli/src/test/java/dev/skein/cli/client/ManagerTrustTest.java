@@ -2,8 +2,8 @@ package dev.skein.cli.client;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.manager.member.ca.RouteIssuer;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.RouteAuthority;
 import java.security.SecureRandom;
@@ -18,15 +18,15 @@ import org.junit.jupiter.api.Test;
 class ManagerTrustTest {
   private final SecureRandom random = new SecureRandom();
   private final Instant now = Instant.now();
-  private final RouteAuthority authority = RouteIssuer.create("c", now, random);
-  private final RouteIssuer issuer = new RouteIssuer(authority, random);
+  private final RouteAuthority authority = InternalRouteCa.create("c", now, random);
+  private final InternalRouteCa issuer = new InternalRouteCa(authority, random);
   private final X509Certificate root = Pem.certificates(authority.getCertificate()).getFirst();
 
   private void check(X509Certificate... chain) throws CertificateException {
     new ManagerTrust(Sha256.hex(root.getEncoded())).checkServerTrusted(chain, "EC");
   }
 
-  private static X509Certificate manager(RouteIssuer by, Instant at) {
+  private static X509Certificate manager(InternalRouteCa by, Instant at) {
     return by.issueForManager(List.of("m1"), at).chain().getFirst();
   }
 
@@ -34,7 +34,7 @@ class ManagerTrustTest {
   void onlyAManagerOfTheTokensClusterIsTrusted() throws CertificateException {
     check(manager(issuer, now), root);
 
-    var other = new RouteIssuer(RouteIssuer.create("c", now, random), random);
+    var other = new InternalRouteCa(InternalRouteCa.create("c", now, random), random);
     assertThatThrownBy(
             () ->
                 check(

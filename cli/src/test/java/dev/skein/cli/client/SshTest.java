@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class SshTest {
 
   private static List<String> command(String host) {
-    return SshChannel.session((Endpoint.Ssh) Endpoint.parse(host), Path.of("/s"));
+    return SshChannel.session((DaemonAddress.Ssh) DaemonAddress.parse(host), Path.of("/s"));
   }
 
   @Test
@@ -37,10 +37,10 @@ class SshTest {
             "", "-V", "-l@h", "a b", "$a@h", "h;x", "h/it's", "h:0", "h:65536", "h?a=b", "@h")) {
       assertThatIllegalArgumentException()
           .as(rest)
-          .isThrownBy(() -> Endpoint.parse("ssh://" + rest));
+          .isThrownBy(() -> DaemonAddress.parse("ssh://" + rest));
     }
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> Endpoint.parse("ssh://me:sesame@h"))
+        .isThrownBy(() -> DaemonAddress.parse("ssh://me:sesame@h"))
         .withMessageContaining("no password")
         .withMessageNotContaining("sesame");
   }
@@ -53,15 +53,15 @@ class SshTest {
     for (var i = 0; i < 5000; i++) {
       var text = new StringBuilder("ssh://");
       random.ints(random.nextInt(7), 0, parts.size()).forEach(at -> text.append(parts.get(at)));
-      Endpoint.Ssh read;
+      DaemonAddress.Ssh read;
       try {
-        read = (Endpoint.Ssh) Endpoint.parse(text.toString());
+        read = (DaemonAddress.Ssh) DaemonAddress.parse(text.toString());
       } catch (IllegalArgumentException e) {
         assertThat(e).hasMessageStartingWith("invalid host");
         continue;
       }
       accepted++;
-      assertThat(Endpoint.parse(read.toString())).isEqualTo(read);
+      assertThat(DaemonAddress.parse(read.toString())).isEqualTo(read);
       assertThat(read.host()).doesNotStartWith("-");
     }
     assertThat(accepted).isGreaterThan(100);

@@ -28,7 +28,7 @@ class TransmitTest {
     var socket = directory.resolve("s");
     server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     server.bind(UnixDomainSocketAddress.of(socket));
-    client = new EngineClient(new Endpoint.Unix(socket.toString()), null, 1);
+    client = new EngineClient(new DaemonAddress.Unix(socket.toString()), null, 1);
   }
 
   @AfterEach

@@ -36,7 +36,7 @@ class TypedClientTest {
                 request.target().equals("/binary")
                     ? Answer.stream(ProtoJson.BINARY, BINARY.toByteArray())
                     : Answer.json(200, answer.getAndSet("").replace('\'', '"')));
-    client = new EngineClient(Endpoint.unix(socket), null);
+    client = new EngineClient(DaemonAddress.unix(socket), null);
   }
 
   @AfterEach

@@ -12,7 +12,7 @@ import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.train.FakeDaemon.Answer;
-import dev.skein.host.log.DaemonLog;
+import dev.skein.host.log.DaemonLogReader;
 import dev.skein.model.UserText;
 import dev.skein.template.Template;
 import java.io.IOException;
@@ -69,7 +69,7 @@ class PackagedClientTest {
                 CommandLine.class,
                 Template.class,
                 UserText.class,
-                DaemonLog.class,
+                DaemonLogReader.class,
                 ProtoJson.class,
                 Message.class)
             .map(type -> type.getProtectionDomain().getCodeSource().getLocation().toString())

@@ -103,16 +103,17 @@ class GatewayTest {
 
   @Test
   void subnetsWithARouteAreAvoided() {
-    assertThat(Uplink.freeSubnets("[{dst: default}, {dst: '0.0.0.0/1'}]")).startsWith("10.77.0.");
-    assertThat(Uplink.freeSubnets("[{dst: '10.77.0.0/23'}, {dst: '10.77.2.9'}]"))
+    assertThat(HostUplink.freeSubnets("[{dst: default}, {dst: '0.0.0.0/1'}]"))
+        .startsWith("10.77.0.");
+    assertThat(HostUplink.freeSubnets("[{dst: '10.77.0.0/23'}, {dst: '10.77.2.9'}]"))
         .startsWith("10.77.3.");
-    assertThat(Uplink.freeSubnets("[{dst: '10.0.0.0/8'}]")).startsWith("172.29.0.");
+    assertThat(HostUplink.freeSubnets("[{dst: '10.0.0.0/8'}]")).startsWith("172.29.0.");
   }
 
   @Test
   void onlyProxiesOnLoopbackAreRelayed() {
     assertThat(
-            HostServices.localProxies(
+            HostDnsAndProxies.localProxies(
                 Map.of(
                     "https_proxy", "localhost:3128",
                     "HTTP_PROXY", "http://[::1]",

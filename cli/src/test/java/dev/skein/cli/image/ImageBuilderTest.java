@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ImageBuilderTest {
   @TempDir Path bin;
   @TempDir Path scratch;
-  private final Workspace workspace = new Workspace();
+  private final CommandWorkspace workspace = new CommandWorkspace();
   private final Map<String, String> environment = new HashMap<>();
 
   @AfterEach

@@ -15,7 +15,7 @@ import dev.skein.cli.compose.read.SchemaKeys;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.option.ValueType.Kind;
+import dev.skein.cli.option.OptionType.Kind;
 import dev.skein.proto.v1.ServiceSpec;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -116,7 +116,7 @@ class ServiceOptionsTest {
 
   @Test
   void anUnlistedNameGoesToThePlaceOfTheStar() {
-    assertThat(NameOrder.of("b *\na").sort(List.of("a", "new", "b-rm", "b-add"), name -> name))
+    assertThat(FlagOrder.of("b *\na").sort(List.of("a", "new", "b-rm", "b-add"), name -> name))
         .containsExactly("b-rm", "b-add", "new", "a");
   }
 

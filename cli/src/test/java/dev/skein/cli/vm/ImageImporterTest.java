@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.image.BuildProgress;
-import dev.skein.cli.image.Workspace;
+import dev.skein.cli.image.CommandWorkspace;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.ImageImport;
 import dev.skein.model.ImageName;
@@ -93,7 +93,7 @@ class ImageImporterTest {
         new CommandContext(
             out, out, environment, () -> Instant.EPOCH, () -> 0, Interrupts.NONE, false, false);
     var activity = new BuildProgress(context, false);
-    try (var workspace = new Workspace()) {
+    try (var workspace = new CommandWorkspace()) {
       var result =
           new ImageImporter(
                   new ImportWorkspace(workspace, scratch, environment, activity),

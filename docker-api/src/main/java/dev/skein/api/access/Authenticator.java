@@ -1,11 +1,11 @@
 package dev.skein.api.access;
 
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
-import dev.skein.model.Credential;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
+import dev.skein.model.TokenCredential;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Principal;
@@ -52,18 +52,19 @@ public final class Authenticator {
   }
 
   private final LocalNode node;
-  private final Monitor monitor;
+  private final DaemonMonitor monitor;
   private final InstantSource clock;
-  private final LocalState localState;
+  private final ConfirmedReplica localState;
   private final FailedLoginLimiter failures;
   private final StreamRevoker open;
 
   /// @param control connects to the leader
-  public Authenticator(LocalNode node, Channel control, Monitor monitor, InstantSource clock) {
+  public Authenticator(
+      LocalNode node, Channel control, DaemonMonitor monitor, InstantSource clock) {
     this.node = node;
     this.monitor = monitor;
     this.clock = clock;
-    localState = new LocalState(node, control, clock);
+    localState = new ConfirmedReplica(node, control, clock);
     failures = new FailedLoginLimiter(clock);
     open = new StreamRevoker(node, localState, clock);
   }
@@ -78,7 +79,7 @@ public final class Authenticator {
   /// knows the token. Doesn't block, and is not a login.
   public @Nullable String holder(String authorization) {
     var text = bearer(authorization);
-    var credential = text == null ? null : Credential.parse(text);
+    var credential = text == null ? null : TokenCredential.parse(text);
     var state = node.replica();
     var principal =
         credential != null && state != null && opened(state, credential) != null
@@ -102,7 +103,7 @@ public final class Authenticator {
 
   Principal authenticate(String text, List<TokenKind> kinds, String address)
       throws InterruptedException {
-    var credential = Credential.parse(text);
+    var credential = TokenCredential.parse(text);
     var anonymous = Principals.NOBODY;
     if (credential == null) {
       throw refusal(
@@ -150,7 +151,7 @@ public final class Authenticator {
     return open.add(principal, listener);
   }
 
-  private static @Nullable Token opened(ClusterState state, Credential credential) {
+  private static @Nullable Token opened(ClusterState state, TokenCredential credential) {
     var token = state.objects(Kinds.TOKEN).get(credential.id());
     return token != null && credential.fits(token) ? token : null;
   }

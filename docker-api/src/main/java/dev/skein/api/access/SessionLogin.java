@@ -1,7 +1,7 @@
 package dev.skein.api.access;
 
 import com.google.protobuf.Empty;
-import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 ///
 /// @param control connects to the leader
 public record SessionLogin(
-    Authenticator logins, Channel control, Monitor monitor, UserRateLimiter allowance) {
+    Authenticator logins, Channel control, DaemonMonitor monitor, UserRateLimiter allowance) {
   private static final long PATIENCE_SECONDS = 15;
 
   /// Trades a link's code or an API token for a session. Refuses as [Authenticator] does.

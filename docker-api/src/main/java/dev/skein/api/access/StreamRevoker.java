@@ -35,14 +35,14 @@ final class StreamRevoker {
   private record Open(Principal principal, Consumer<End> listener) {}
 
   private final LocalNode node;
-  private final LocalState localState;
+  private final ConfirmedReplica localState;
   private final InstantSource clock;
   private final Map<Object, Open> open = new ConcurrentHashMap<>();
 
   /// Guarded by this.
   private boolean isWatching;
 
-  StreamRevoker(LocalNode node, LocalState localState, InstantSource clock) {
+  StreamRevoker(LocalNode node, ConfirmedReplica localState, InstantSource clock) {
     this.node = node;
     this.localState = localState;
     this.clock = clock;

@@ -11,7 +11,7 @@ import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.UserRole;
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Watch;
 import io.grpc.Channel;
@@ -103,7 +103,7 @@ public interface LocalNode {
   Path scratchDirectory();
 
   /// Checks this node and its swarm.
-  NodeSupport support();
+  NodeDiagnostics support();
 
   /// The way to this node's own services: its containers, images and volumes. Null while they don't
   /// run: outside a swarm, until their first use.
@@ -132,11 +132,11 @@ public interface LocalNode {
   /// Makes this node the only manager of a backup's swarm and returns its node id. 503 if it is
   /// already a member, 409 if a
   /// manager of that swarm still runs.
-  String restore(RestoreRequest request, Backup backup) throws InterruptedException;
+  String restore(RestoreRequest request, ClusterBackup backup) throws InterruptedException;
 
   /// Saves a state of this manager and its images in a repository, and returns the snapshot's id.
   /// Needs a platform thread.
-  String backUp(Backup backup, String repository, Consumer<String> progress)
+  String backUp(ClusterBackup backup, String repository, Consumer<String> progress)
       throws IOException, InterruptedException;
 
   /// Like [#restore], with the state and the images from the request's source. A manager that was

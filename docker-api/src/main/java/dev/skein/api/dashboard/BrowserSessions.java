@@ -13,7 +13,7 @@ import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.WebSocket;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.TokenKind;
@@ -73,7 +73,7 @@ final class BrowserSessions {
         body + "\n",
         Map.of(
             "Content-Type",
-            Reply.JSON,
+            ReplyFormat.JSON,
             "Set-Cookie",
             cookie + (head.isSecure() ? "; Secure" : "")));
   }

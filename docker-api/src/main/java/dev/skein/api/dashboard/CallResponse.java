@@ -7,7 +7,7 @@ import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
 import com.google.protobuf.ByteString;
 import dev.skein.api.http.Response;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import org.jspecify.annotations.Nullable;
 
 /// A complete response to a call of the page. Its messages lack their prefix with the call's id, so
@@ -21,7 +21,7 @@ record CallResponse(int status, JsonElement body) {
       case Response.Text(var status, var text, var headers) ->
           new CallResponse(
               status,
-              headers.containsValue(Reply.JSON)
+              headers.containsValue(ReplyFormat.JSON)
                   ? JsonParser.parseString(text)
                   : new JsonPrimitive(text));
       case Response.Stream _, Response.Upgraded _, Response.Socket _ ->

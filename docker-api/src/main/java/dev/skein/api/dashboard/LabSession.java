@@ -2,13 +2,13 @@ package dev.skein.api.dashboard;
 
 import com.google.protobuf.ByteString;
 import dev.skein.api.access.Authenticator;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
-import dev.skein.model.Credential;
+import dev.skein.model.TokenCredential;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.TokenKind;
 import dev.skein.proto.v1.UserRole;
@@ -30,12 +30,13 @@ final class LabSession implements Responder {
 
   private final String session;
   private final LocalNode node;
-  private final Monitor monitor;
+  private final DaemonMonitor monitor;
   private final InstantSource clock;
   private final Responder api;
   private final AtomicInteger calls = new AtomicInteger();
 
-  LabSession(String session, LocalNode node, Monitor monitor, InstantSource clock, Responder api) {
+  LabSession(
+      String session, LocalNode node, DaemonMonitor monitor, InstantSource clock, Responder api) {
     this.session = session;
     this.node = node;
     this.monitor = monitor;
@@ -47,7 +48,7 @@ final class LabSession implements Responder {
   /// now.
   @Nullable Principal admin() {
     var pulse = monitor.pulse();
-    var credential = Credential.parse(session);
+    var credential = TokenCredential.parse(session);
     var state = node.replica();
     if (!pulse.getLocalCluster() || pulse.getHearsLeader() || credential == null || state == null) {
       return null;

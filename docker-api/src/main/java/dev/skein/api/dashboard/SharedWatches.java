@@ -1,7 +1,7 @@
 package dev.skein.api.dashboard;
 
 import com.google.protobuf.ByteString;
-import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.http.Response;
 import dev.skein.proto.v1.Principal;
 import java.util.ArrayList;
@@ -37,7 +37,7 @@ final class SharedWatches {
   record Version(long number, CallResponse answer, ByteString whole, ByteString changed) {}
 
   private final LongSupplier index;
-  private final Supplier<List<Monitor.Check>> readiness;
+  private final Supplier<List<DaemonMonitor.Check>> readiness;
   private final LongSupplier millis;
 
   // Guarded by this, as are the watches' fields.
@@ -47,7 +47,8 @@ final class SharedWatches {
 
   /// @param index the replica's
   /// @param millis a steady clock
-  SharedWatches(LongSupplier index, Supplier<List<Monitor.Check>> readiness, LongSupplier millis) {
+  SharedWatches(
+      LongSupplier index, Supplier<List<DaemonMonitor.Check>> readiness, LongSupplier millis) {
     this.index = index;
     this.readiness = readiness;
     this.millis = millis;

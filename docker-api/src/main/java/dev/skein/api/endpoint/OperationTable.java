@@ -1,16 +1,16 @@
 package dev.skein.api.endpoint;
 
-import static dev.skein.api.operation.Access.OPEN;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.OPEN;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Struct;
 import dev.skein.api.backend.ControlClient;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.HostInfo;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.Monitor;
-import dev.skein.api.backend.ServiceNames;
+import dev.skein.api.backend.ServiceNameGenerator;
 import dev.skein.api.endpoint.access.AuditEndpoints;
 import dev.skein.api.endpoint.access.TokenEndpoints;
 import dev.skein.api.endpoint.access.UserEndpoints;
@@ -21,11 +21,11 @@ import dev.skein.api.endpoint.container.ArchiveEndpoints;
 import dev.skein.api.endpoint.container.ContainerEndpoints;
 import dev.skein.api.endpoint.container.ExecEndpoints;
 import dev.skein.api.endpoint.dashboard.DashboardEndpoints;
+import dev.skein.api.endpoint.dashboard.DashboardViewEndpoints;
 import dev.skein.api.endpoint.dashboard.LabEndpoints;
-import dev.skein.api.endpoint.dashboard.SettingEndpoints;
-import dev.skein.api.endpoint.dashboard.ViewEndpoints;
+import dev.skein.api.endpoint.dashboard.SpecPatchEndpoints;
 import dev.skein.api.endpoint.image.ClusterImageEndpoints;
-import dev.skein.api.endpoint.image.ClusterImages;
+import dev.skein.api.endpoint.image.ClusterImageIngest;
 import dev.skein.api.endpoint.image.ImageEndpoints;
 import dev.skein.api.endpoint.image.RegistryEndpoints;
 import dev.skein.api.endpoint.network.NetworkEndpoints;
@@ -53,7 +53,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.operation.AccessGate;
 import dev.skein.api.operation.OpenApi;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.Principals;
 import dev.skein.state.Kinds;
 import io.grpc.Channel;
@@ -75,7 +75,7 @@ public final class OperationTable {
       ApiConfig config,
       Channel control,
       LocalNode node,
-      Monitor monitor,
+      DaemonMonitor monitor,
       DashboardEndpoints.Page dashboard,
       InstantSource clock,
       RandomGenerator random) {
@@ -83,11 +83,11 @@ public final class OperationTable {
     var leader = ClientInterceptors.intercept(control, Principals.vouching(gate::principal));
     var client = new ControlClient(leader, node, config.limits().callTimeout());
     var host = HostInfo.read();
-    var names = new ServiceNames(random);
+    var names = new ServiceNameGenerator(random);
     var containers = new LocalContainers(node, random);
     var inventory = new NodeInventory(containers, node, clock);
     var tasks = new TaskEndpoints(client, node);
-    var images = new ClusterImages(client, node, clock);
+    var images = new ClusterImageIngest(client, node, clock);
     var table = new ArrayList<Operation<?, ?>>();
     table.addAll(new SystemEndpoints(config, client, node, inventory, host, clock).operations());
     table.addAll(new SwarmEndpoints(client, node).operations());
@@ -104,8 +104,8 @@ public final class OperationTable {
     table.addAll(new ClusterImageEndpoints(images).operations());
     var registry = new RegistryEndpoints(node, images);
     table.addAll(registry.operations());
-    table.addAll(new ViewEndpoints(client).operations());
-    table.addAll(new SettingEndpoints(client, registry).operations());
+    table.addAll(new DashboardViewEndpoints(client).operations());
+    table.addAll(new SpecPatchEndpoints(client, registry).operations());
     table.addAll(new ConfigEndpoints(client, Kinds.CONFIG).operations());
     table.addAll(new ConfigEndpoints(client, Kinds.SECRET).operations());
     table.addAll(new ContainerEndpoints(containers, node, tasks, host, names, clock).operations());
@@ -130,7 +130,8 @@ public final class OperationTable {
     table.add(
         operation("GET /skein/openapi.json", "system.openapi", OPEN)
             .answers(
-                Reply.view(Struct.class), _ -> Response.json(OpenApi.of(table, config.version()))));
+                ReplyFormat.view(Struct.class),
+                _ -> Response.json(OpenApi.of(table, config.version()))));
     table.addAll(UnsupportedEndpoints.operations());
     return gate.routes(table);
   }

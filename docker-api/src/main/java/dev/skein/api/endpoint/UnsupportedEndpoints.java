@@ -1,6 +1,6 @@
 package dev.skein.api.endpoint;
 
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Empty;
@@ -8,7 +8,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import java.util.List;
 
 /// The operations of Docker's API that Skein lacks. Each says what is missing.
@@ -51,9 +51,9 @@ final class UnsupportedEndpoints {
         refused("DELETE /containers/{id}/checkpoints/{name}", "checkpoint.remove", CHECKPOINTS),
         refused("PUT /volumes/{name}", "volume.update", CLUSTER_VOLUMES),
         operation("GET /plugins", "plugin.list", VIEW)
-            .answers(Reply.list(Empty.class), _ -> List.of()),
+            .answers(ReplyFormat.list(Empty.class), _ -> List.of()),
         operation("GET /plugins/{name...}/json", "plugin.inspect", VIEW)
-            .answers(Reply.empty(), UnsupportedEndpoints::inspectPlugin),
+            .answers(ReplyFormat.empty(), UnsupportedEndpoints::inspectPlugin),
         refused("GET /plugins/{name...}", "plugin.read", PLUGINS),
         refused("POST /plugins/{name...}", "plugin.change", PLUGINS),
         refused("DELETE /plugins/{name...}", "plugin.remove", PLUGINS));
@@ -68,11 +68,12 @@ final class UnsupportedEndpoints {
   private static Operation<?, ?> refused(String route, String action, String message) {
     return operation(route, action, VIEW)
         .audited(AuditMode.NEVER)
-        .answers(Reply.empty(), _ -> Response.error(501, message));
+        .answers(ReplyFormat.empty(), _ -> Response.error(501, message));
   }
 
   private static Operation<?, ?> recorded(String route, String action, String message) {
-    return operation(route, action, VIEW).answers(Reply.empty(), _ -> Response.error(501, message));
+    return operation(route, action, VIEW)
+        .answers(ReplyFormat.empty(), _ -> Response.error(501, message));
   }
 
   private static String lacks(String what, String instead) {

@@ -65,10 +65,10 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   private ByteArrayOutputStream body = new ByteArrayOutputStream();
   private long reservedBytes;
   private @Nullable HttpRequest head;
-  private @Nullable Exchange exchange;
+  private @Nullable RequestExecution exchange;
 
   /// Set until the last part of its body has arrived, which may be after the answer.
-  private @Nullable Upload upload;
+  private @Nullable StreamedBody upload;
 
   private boolean refused;
   private boolean inputEnded;
@@ -106,8 +106,8 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       }
       if (part instanceof HttpRequest request) {
         receiveHead(ctx, request);
-        if (!refused && Upload.isOne(request)) {
-          upload = new Upload(ctx.channel(), server.limits().idleTimeout());
+        if (!refused && StreamedBody.isOne(request)) {
+          upload = new StreamedBody(ctx.channel(), server.limits().idleTimeout());
           answer(ctx, request);
         }
       }
@@ -137,7 +137,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     } else if (request.headers().getAll(HOST).size() > 1) {
       refuse(ctx, HttpResponseStatus.BAD_REQUEST, "more than one Host header");
     } else if (HttpUtil.getContentLength(request, 0L) > server.limits().maxBodyBytes()
-        && !Upload.isOne(request)) {
+        && !StreamedBody.isOne(request)) {
       refuseTooLarge(ctx);
     } else if (HttpUtil.is100ContinueExpected(request)) {
       var _ =
@@ -207,7 +207,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     }
   }
 
-  private void receiveUpload(Upload open, HttpContent content) {
+  private void receiveUpload(StreamedBody open, HttpContent content) {
     open.add(content.content());
     if (content instanceof LastHttpContent) {
       endUpload(content.decoderResult().isSuccess());
@@ -225,7 +225,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     deadline.requestReceived();
     head = null;
     var answering =
-        new Exchange(
+        new RequestExecution(
             ctx.channel(), server, request, ByteString.copyFrom(body.toByteArray()), upload);
     body = new ByteArrayOutputStream();
     exchange = answering;
@@ -271,7 +271,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   }
 
   private static void closeUnlessUpgraded(ChannelHandlerContext ctx) {
-    if (ctx.pipeline().get(RawConnection.class) == null) {
+    if (ctx.pipeline().get(HijackedConnection.class) == null) {
       var _ = ctx.close();
     }
   }

@@ -3,7 +3,7 @@ package dev.skein.api.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.api.http.ClientIdentity.Trust;
-import dev.skein.model.KeyFiles;
+import dev.skein.model.PemKeyReader;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -163,9 +163,9 @@ public final class HttpServer implements AutoCloseable {
   private static SslContext sslContext(ApiConfig.Tls tls) throws IOException {
     try {
       return SslContextBuilder.forServer(
-              KeyFiles.privateKey(tls.key()), KeyFiles.certificates(tls.certificate()))
+              PemKeyReader.privateKey(tls.key()), PemKeyReader.certificates(tls.certificate()))
           .sslProvider(SslProvider.JDK)
-          .trustManager(KeyFiles.certificates(tls.ca()))
+          .trustManager(PemKeyReader.certificates(tls.ca()))
           .clientAuth(ClientAuth.REQUIRE)
           .protocols("TLSv1.3")
           .build();

@@ -120,7 +120,7 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
       boolean nullable = field.getOptions().getExtension(Options.nullable);
       var always =
           ALWAYS.contains(field.getFullName())
-              || DockerFields.isOfContainers(descriptor)
+              || UnsupportedDockerFields.isOfContainers(descriptor)
               || (isOfApi(descriptor) && !nullable);
       var shape = new Field(field, name, always, nullable);
       fields.add(shape);

@@ -67,17 +67,17 @@ record ProtoJsonReader(boolean ignoresUnknown, boolean isAnswer) {
   private void refuseUnlessEmpty(
       Message.Builder builder, String name, JsonElement value, String path) {
     var message = builder.getDescriptorForType().getFullName();
-    if (saysNothing(value) || DockerFields.isDefault(message, name, value)) {
+    if (saysNothing(value) || UnsupportedDockerFields.isDefault(message, name, value)) {
       return;
     }
-    var reason = DockerFields.reason(message, name);
+    var reason = UnsupportedDockerFields.reason(message, name);
     if (reason != null) {
       throw badRequest(path + " is not supported: " + reason);
     }
-    if (DockerFields.isKnown(message, name)) {
+    if (UnsupportedDockerFields.isKnown(message, name)) {
       throw badRequest(path + " is not supported yet: leave it out (got " + shown(value) + ")");
     }
-    if (DockerFields.isOfContainers(builder.getDescriptorForType())) {
+    if (UnsupportedDockerFields.isOfContainers(builder.getDescriptorForType())) {
       throw badRequest(path + " is not supported: leave it out (got " + shown(value) + ")");
     }
     if (!ignoresUnknown) {

@@ -2,8 +2,8 @@ package dev.skein.api.operation;
 
 import com.google.protobuf.Message;
 import dev.skein.api.access.UserRateLimiter;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ClientIdentity;
 import dev.skein.api.http.ErrorResponses;
@@ -30,13 +30,13 @@ public final class AccessGate {
   public static final Context.Key<Set<AuditOutcome>> REPEATED = Context.key("repeated");
 
   private final LocalNode node;
-  private final Monitor monitor;
+  private final DaemonMonitor monitor;
   private final InstantSource clock;
   private final UserRateLimiter links;
   private final UserRateLimiter refusals;
   private final AtomicReference<List<?>> lastThinned = new AtomicReference<>(List.of());
 
-  public AccessGate(LocalNode node, Monitor monitor, InstantSource clock) {
+  public AccessGate(LocalNode node, DaemonMonitor monitor, InstantSource clock) {
     this.node = node;
     this.monitor = monitor;
     this.clock = clock;

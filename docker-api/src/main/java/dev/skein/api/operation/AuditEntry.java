@@ -4,10 +4,10 @@ import com.google.protobuf.Message;
 import dev.skein.api.http.ClientIdentity;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.json.SpecChanges;
-import dev.skein.model.Credential;
+import dev.skein.api.json.ChangedSpecFields;
 import dev.skein.model.Principals;
 import dev.skein.model.ServiceCounts;
+import dev.skein.model.TokenCredential;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
@@ -115,7 +115,7 @@ final class AuditEntry {
   }
 
   /// @param answer what the handler has returned
-  void answered(Reply<?> reply, Object answer, Response response) {
+  void answered(ReplyFormat<?> reply, Object answer, Response response) {
     outcome(response);
     if (reply.statuses().contains(201) && answer instanceof Message made) {
       var id = made.getDescriptorForType().findFieldByName("id");
@@ -256,7 +256,7 @@ final class AuditEntry {
   }
 
   private <M extends Message> void changes(M was, M is, boolean keepsOwn) {
-    record.addAllDetails(SpecChanges.between(was, is, keepsOwn));
+    record.addAllDetails(ChangedSpecFields.between(was, is, keepsOwn));
   }
 
   private void copied(CopyRequest copy) {
@@ -284,7 +284,7 @@ final class AuditEntry {
 
   private void target(@Nullable String name) {
     if (name != null && !name.isEmpty()) {
-      record.setTarget(Credential.withoutSecrets(name));
+      record.setTarget(TokenCredential.withoutSecrets(name));
     }
   }
 

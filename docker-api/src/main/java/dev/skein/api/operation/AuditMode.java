@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// @param subject what a record describes; asked after the handler has run
 public record AuditMode(
     boolean isRecorded, boolean isThinned, Function<ApiRequest<?>, @Nullable Message> subject) {
-  /// The default for changes, and for reads of [Access#KEYS].
+  /// The default for changes, and for reads of [AccessLevel#KEYS].
   public static final AuditMode ALWAYS = about(ApiRequest::bodyIfRead);
 
   /// The mode for requests that clients poll, or send in many parts.

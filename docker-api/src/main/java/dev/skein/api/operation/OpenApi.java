@@ -37,7 +37,10 @@ public final class OpenApi {
     }
     var failure =
         Map.of(
-            "description", "A failure.", "content", Map.of(Reply.JSON, api.json(ApiError.class)));
+            "description",
+            "A failure.",
+            "content",
+            Map.of(ReplyFormat.JSON, api.json(ApiError.class)));
     return sorted(
         Map.of(
             "openapi",
@@ -72,13 +75,13 @@ public final class OpenApi {
     json.put("responses", responses);
     var body = operation.declaration().body();
     if (!body.mediaType().isEmpty()) {
-      var content = body.mediaType().equals(Reply.JSON) ? json(body.type()) : Map.of();
+      var content = body.mediaType().equals(ReplyFormat.JSON) ? json(body.type()) : Map.of();
       json.put("requestBody", Map.of("content", Map.of(body.mediaType(), content)));
     }
     return json;
   }
 
-  private Map<String, ?> response(Reply<?> reply) {
+  private Map<String, ?> response(ReplyFormat<?> reply) {
     return switch (reply.form()) {
       case NOTHING -> Map.of("description", "No body.");
       case MESSAGE -> response("One JSON value.", reply, json(reply.type()));
@@ -93,7 +96,8 @@ public final class OpenApi {
     };
   }
 
-  private static Map<String, ?> response(String description, Reply<?> reply, Map<String, ?> media) {
+  private static Map<String, ?> response(
+      String description, ReplyFormat<?> reply, Map<String, ?> media) {
     var content = new TreeMap<String, Object>();
     reply.mediaTypes().forEach(type -> content.put(type, media));
     return Map.of("description", description, "content", content);

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 /// @param <Q> the request's body
 /// @param <A> what the handler returns
 public record Operation<Q extends Message, A>(
-    OperationBuilder<Q> declaration, Reply<A> reply, Handler<Q, A> handler) {
+    OperationBuilder<Q> declaration, ReplyFormat<A> reply, Handler<Q, A> handler) {
 
   /// Answers a request on its own virtual thread, and may block.
   /// [dev.skein.api.http.ErrorResponses] turns exceptions into answers.
@@ -60,10 +60,10 @@ public record Operation<Q extends Message, A>(
   ///     /images/{name...}?force&noprune`
   /// @param action unique, and the operation's name in the audit log. The word before its first dot
   ///     says what kind of object the path names: `service.update`.
-  public static OperationBuilder<Empty> operation(String route, String action, Access access) {
+  public static OperationBuilder<Empty> operation(String route, String action, AccessLevel access) {
     var words = List.of(route.split("[ ?&]"));
     var method = words.getFirst();
-    var isRecorded = !method.equals("GET") || access == Access.KEYS;
+    var isRecorded = !method.equals("GET") || access == AccessLevel.KEYS;
     return new OperationBuilder<>(
         new OperationBuilder.Signature(
             method, words.get(1), words.subList(2, words.size()), action, access),

@@ -12,7 +12,7 @@ public record OperationBuilder<Q extends Message>(
 
   /// The parts that every operation must state; see [Operation#operation].
   public record Signature(
-      String method, String path, List<String> query, String action, Access access) {}
+      String method, String path, List<String> query, String action, AccessLevel access) {}
 
   /// A request's body.
   ///
@@ -28,10 +28,11 @@ public record OperationBuilder<Q extends Message>(
   /// Declares a JSON body that may have further fields or other spellings.
   public <M extends Message> OperationBuilder<M> takes(
       Class<M> type, Function<ApiRequest<?>, M> reader) {
-    return new OperationBuilder<>(signature, new Body<>(Reply.JSON, type, reader), quirks, audit);
+    return new OperationBuilder<>(
+        signature, new Body<>(ReplyFormat.JSON, type, reader), quirks, audit);
   }
 
-  /// Declares that the body is an [dev.skein.api.http.Upload].
+  /// Declares that the body is an [dev.skein.api.http.StreamedBody].
   public OperationBuilder<Q> takesBytes(String mediaType) {
     var bytes = new Body<>(mediaType, body.type(), body.reader());
     return new OperationBuilder<>(signature, bytes, quirks, audit);
@@ -50,20 +51,20 @@ public record OperationBuilder<Q extends Message>(
     return new OperationBuilder<>(signature, body, quirks, how);
   }
 
-  public <A> Operation<Q, A> answers(Reply<A> reply, Operation.Handler<Q, A> handler) {
+  public <A> Operation<Q, A> answers(ReplyFormat<A> reply, Operation.Handler<Q, A> handler) {
     return new Operation<>(this, reply, handler);
   }
 
   /// Answers 200 with the JSON of the handler's message.
   public <A extends Message> Operation<Q, A> answers(
       Class<A> type, Operation.Handler<Q, A> handler) {
-    return answers(Reply.message(200, type), handler);
+    return answers(ReplyFormat.message(200, type), handler);
   }
 
   /// Answers with a status alone.
   public Operation<Q, Response> answersEmpty(int status, Operation.Action<Q> action) {
     return answers(
-        Reply.empty(status),
+        ReplyFormat.empty(status),
         request -> {
           action.run(request);
           return new Response.Empty(status);

@@ -8,7 +8,7 @@ import dev.skein.api.http.PathPattern;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Upload;
+import dev.skein.api.http.StreamedBody;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.Principal;
@@ -40,7 +40,7 @@ public record PrincipalResolver(LocalNode node, Authenticator logins) {
     var principal = given != null ? given : identify(route);
     var context = Context.current().withValue(Principals.CURRENT, principal);
     var isWatched = given == null && !principal.getTokenId().isEmpty();
-    var isUpload = Upload.isCurrent();
+    var isUpload = StreamedBody.isCurrent();
     // A complete response is delivered even if the request has revoked its own token.
     var response = call(context, isWatched && isUpload, () -> route.handler().handle(http));
     return within(context, isWatched, response);

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonPrimitive;
-import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.http.Response;
 import dev.skein.proto.v1.Principal;
 import java.util.ArrayList;
@@ -25,7 +25,7 @@ class SharedWatchesTest {
   private volatile @Nullable String noLeader;
   private final SharedWatches watches =
       new SharedWatches(
-          index::get, () -> List.of(new Monitor.Check("raft", noLeader)), millis::get);
+          index::get, () -> List.of(new DaemonMonitor.Check("raft", noLeader)), millis::get);
   private final Semaphore news = new Semaphore(0);
   private final List<SharedWatches.Watch> joined = new ArrayList<>();
 

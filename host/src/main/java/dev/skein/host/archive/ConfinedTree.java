@@ -1,6 +1,6 @@
 package dev.skein.host.archive;
 
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.PathStat;
 import java.io.IOException;
@@ -15,13 +15,13 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param root stays open
 /// @param mounted the relative paths of the files that containers mount from this tree
-public record ConfinedTree(PinnedFile root, List<String> mounted) {
+public record ConfinedTree(PathHandle root, List<String> mounted) {
   /// Linux's limits.
   private static final int LINKS_MAX = 40;
 
   private static final int PATH_CHARS_MAX = 4096;
 
-  public ConfinedTree(PinnedFile root) {
+  public ConfinedTree(PathHandle root) {
     this(root, List.of());
   }
 
@@ -64,14 +64,14 @@ public record ConfinedTree(PinnedFile root, List<String> mounted) {
 
   private @Nullable String linkTarget(List<String> names) throws IOException {
     try (var file = open(names)) {
-      return file.stat().type() == PinnedFile.Type.LINK ? file.linkTarget() : null;
+      return file.stat().type() == PathHandle.Type.LINK ? file.linkTarget() : null;
     } catch (NoSuchFileException e) {
       return null;
     }
   }
 
   /// Opens a result of [#resolve]. Fails if a link has got in the way since.
-  public PinnedFile open(List<String> names) throws IOException {
+  public PathHandle open(List<String> names) throws IOException {
     var at = root.child(".");
     for (var name : names) {
       try (var parent = at) {
@@ -83,13 +83,13 @@ public record ConfinedTree(PinnedFile root, List<String> mounted) {
 
   /// Opens what a user's path names. As in Docker, a path that ends in `/` or `/.` must lead to a
   /// directory, and any other names a link itself.
-  PinnedFile open(String path) throws IOException {
+  PathHandle open(String path) throws IOException {
     var directory = path.endsWith("/") || path.endsWith("/.");
     try (var file = open(resolve(path, directory))) {
-      if (directory && file.stat().type() != PinnedFile.Type.DIRECTORY) {
+      if (directory && file.stat().type() != PathHandle.Type.DIRECTORY) {
         throw new IllegalArgumentException(path + " is not a directory");
       }
-      return PinnedFile.open(file.path());
+      return PathHandle.open(file.path());
     } catch (NoSuchFileException e) {
       throw new NoSuchFileException("Could not find the file " + path + " in the container");
     }
@@ -105,7 +105,7 @@ public record ConfinedTree(PinnedFile root, List<String> mounted) {
           .setMode(stat.mode())
           .setMtime(Times.timestamp(stat.mtime()))
           .setLinkTarget(
-              stat.type() == PinnedFile.Type.LINK
+              stat.type() == PathHandle.Type.LINK
                   ? "/" + String.join("/", resolve(path, true))
                   : "")
           .build();

@@ -7,13 +7,13 @@ package dev.skein.host.cgroup;
 /// @param how the means of enforcement, or why it is not enforced and what to do
 public record CgroupFeature(String name, boolean enforced, String how) {
 
-  /// [Limits#nanoCpus].
+  /// [CgroupLimits#nanoCpus].
   public static final String CPU_LIMIT = "cpu limit";
 
-  /// [Limits#memoryBytes].
+  /// [CgroupLimits#memoryBytes].
   public static final String MEMORY_LIMIT = "memory limit";
 
-  /// [Limits#pids].
+  /// [CgroupLimits#pids].
   public static final String PIDS_LIMIT = "pids limit";
 
   /// No process of an ended task survives.

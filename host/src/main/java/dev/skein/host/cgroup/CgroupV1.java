@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Joining a cgroup takes the kernel some milliseconds, so a task joins only the freezer, which is
 /// needed to kill it, CPU accounting, and the controllers of its limits.
-final class CgroupV1 implements Containment {
+final class CgroupV1 implements ProcessContainment {
 
   /// The freezer lists a task's processes.
   static final String FREEZER = "freezer";
@@ -72,7 +72,7 @@ final class CgroupV1 implements Containment {
   }
 
   @Override
-  public List<Path> create(String taskId, Limits limits) throws IOException {
+  public List<Path> create(String taskId, CgroupLimits limits) throws IOException {
     var directories = joined(taskId, limits);
     for (var directory : directories) {
       CgroupDirectories.make(directory);
@@ -82,7 +82,7 @@ final class CgroupV1 implements Containment {
   }
 
   @Override
-  public List<Path> joined(String taskId, Limits limits) {
+  public List<Path> joined(String taskId, CgroupLimits limits) {
     var wanted = new ArrayList<>(List.of(FREEZER, CPU_ACCOUNTING));
     if (limits.nanoCpus() > 0) {
       wanted.add(CPU);
@@ -102,7 +102,7 @@ final class CgroupV1 implements Containment {
     return List.copyOf(directories);
   }
 
-  private void apply(String taskId, Limits limits) throws IOException {
+  private void apply(String taskId, CgroupLimits limits) throws IOException {
     if (limits.nanoCpus() > 0) {
       var cpu = directory(CPU, taskId);
       CgroupDirectories.write(cpu.resolve("cpu.cfs_period_us"), Long.toString(CPU_PERIOD_MICROS));

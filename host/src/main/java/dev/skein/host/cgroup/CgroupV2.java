@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Contains tasks with the unified hierarchy of cgroup version 2: one directory per task. Needs
 /// Linux 5.14 for `cgroup.kill`.
-final class CgroupV2 implements Containment {
+final class CgroupV2 implements ProcessContainment {
 
   private static final long CPU_PERIOD_MICROS = 100_000;
   private static final long NANOS_PER_CPU = 1_000_000_000;
@@ -84,7 +84,7 @@ final class CgroupV2 implements Containment {
   }
 
   @Override
-  public List<Path> create(String taskId, Limits limits) throws IOException {
+  public List<Path> create(String taskId, CgroupLimits limits) throws IOException {
     var cgroup = CgroupDirectories.make(parent.resolve(taskId));
     if (limits.nanoCpus() > 0) {
       var quota = limits.nanoCpus() / (NANOS_PER_CPU / CPU_PERIOD_MICROS);
@@ -103,7 +103,7 @@ final class CgroupV2 implements Containment {
   }
 
   @Override
-  public List<Path> joined(String taskId, Limits limits) {
+  public List<Path> joined(String taskId, CgroupLimits limits) {
     return List.of(parent.resolve(taskId));
   }
 

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Finds a task's processes in `/proc`, as its [ProcessTree], on nodes without cgroups. [#features]
 /// says which processes escape.
-final class SessionTree implements Containment {
+final class SessionTree implements ProcessContainment {
 
   private static final long PAGE_BYTES = 4096;
 
@@ -48,12 +48,12 @@ final class SessionTree implements Containment {
   }
 
   @Override
-  public List<Path> create(String taskId, Limits limits) {
+  public List<Path> create(String taskId, CgroupLimits limits) {
     return List.of();
   }
 
   @Override
-  public List<Path> joined(String taskId, Limits limits) {
+  public List<Path> joined(String taskId, CgroupLimits limits) {
     return List.of();
   }
 
@@ -125,7 +125,7 @@ final class SessionTree implements Containment {
 
   /// The task of this daemon that the process's environment names.
   private Optional<String> markedTask(ProcessStat process) {
-    var ours = Containment.mark(daemonId, "");
+    var ours = ProcessContainment.mark(daemonId, "");
     return ProcFs.variable(process.pid(), MARK_NAME)
         .filter(mark -> mark.startsWith(ours))
         .map(mark -> mark.substring(ours.length()));
@@ -185,6 +185,6 @@ final class SessionTree implements Containment {
   }
 
   private ProcessTree tree(String taskId, @Nullable ProcessId main) {
-    return new ProcessTree(MARK_NAME + "=" + Containment.mark(daemonId, taskId), main);
+    return new ProcessTree(MARK_NAME + "=" + ProcessContainment.mark(daemonId, taskId), main);
   }
 }

@@ -94,7 +94,7 @@ public final class Programs {
 
   /// Runs a prepared process as [#runToEnd(String, List)] does.
   public static void runToEnd(String failure, ProcessBuilder program) throws IOException {
-    var process = Priority.start(program.redirectErrorStream(true));
+    var process = DaemonPriority.start(program.redirectErrorStream(true));
     var result = Subprocess.of(process).outputLimit(COMPLAINT_BYTES_MAX).await();
     if (!result.succeeded()) {
       throw new IOException(failure + ": " + result.firstLine("no answer"));

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Takes a started process to its end: writes its input, collects its output and bounds the wait.
 /// The caller starts the process, and so chooses its environment, its redirections and its
-/// [Priority]. [Programs] has the short forms.
+/// [DaemonPriority]. [Programs] has the short forms.
 public final class Subprocess {
   /// Reading a pipe blocks a platform thread even when a virtual thread does it.
   private static final Executor PIPES =

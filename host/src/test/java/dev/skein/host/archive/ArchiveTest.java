@@ -3,7 +3,7 @@ package dev.skein.host.archive;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -33,7 +33,7 @@ final class ArchiveTest {
     root = Files.createDirectory(directory.resolve("root"));
     outside = Files.createDirectory(directory.resolve("outside"));
     Files.writeString(outside.resolve("file"), "the node's");
-    tree = new ConfinedTree(PinnedFile.open(root));
+    tree = new ConfinedTree(PathHandle.open(root));
   }
 
   @AfterEach
@@ -48,13 +48,13 @@ final class ArchiveTest {
 
   private byte[] pack(String path) throws IOException {
     var out = new ByteArrayOutputStream();
-    Packer.pack(tree, path, out);
+    TarPacker.pack(tree, path, out);
     return out.toByteArray();
   }
 
   private void unpack(String directory, byte[] archive) throws IOException {
     var self = tree.root().stat();
-    new Unpacker(tree, directory, new Unpacker.Owner(self.uid(), self.gid()), true)
+    new TarUnpacker(tree, directory, new TarUnpacker.Owner(self.uid(), self.gid()), true)
         .unpack(new ByteArrayInputStream(archive));
   }
 
@@ -160,7 +160,7 @@ final class ArchiveTest {
   }
 
   private void copy(String to, String source, byte[] archive) throws IOException {
-    new Unpacker(tree, to, Unpacker.Owner.SELF, true)
+    new TarUnpacker(tree, to, TarUnpacker.Owner.SELF, true)
         .copy(new ByteArrayInputStream(archive), source);
   }
 

@@ -30,9 +30,9 @@ class CgroupV2Test {
 
   @Test
   void aTreeIsKilledCountedAndRemoved() throws Exception {
-    var containment = Containments.v2(mounts(), daemonId).orElseThrow();
+    var containment = ContainmentDetector.v2(mounts(), daemonId).orElseThrow();
     try {
-      var cgroups = containment.create("task", Limits.NONE);
+      var cgroups = containment.create("task", CgroupLimits.NONE);
       var process = startIn(cgroups.getFirst());
       assertThat(containment.killAll("other", null, LIMIT)).isTrue();
       assertThat(containment.processes("task", null)).hasSize(21);
@@ -53,15 +53,15 @@ class CgroupV2Test {
 
   @Test
   void theCgroupsOfADaemonThatIsGoneAreRemovedOnceNothingRunsInThem() throws Exception {
-    var containment = Containments.v2(mounts(), daemonId).orElseThrow();
-    var cgroup = containment.create("task", Limits.NONE).getFirst();
+    var containment = ContainmentDetector.v2(mounts(), daemonId).orElseThrow();
+    var cgroup = containment.create("task", CgroupLimits.NONE).getFirst();
     var daemon = Objects.requireNonNull(cgroup.getParent());
-    Containments.sweep();
+    ContainmentDetector.sweep();
     assertThat(cgroup).as("its daemon lives").exists();
 
     var process = startIn(cgroup);
     containment.tidy();
-    Containments.sweep();
+    ContainmentDetector.sweep();
     assertThat(cgroup).as("its processes live").exists();
 
     assertThat(containment.killAll("task", null, LIMIT)).isTrue();
@@ -70,7 +70,7 @@ class CgroupV2Test {
             Polling.until(
                 LIMIT,
                 () -> {
-                  Containments.sweep();
+                  ContainmentDetector.sweep();
                   return !Files.exists(daemon);
                 }))
         .isTrue();
@@ -78,9 +78,9 @@ class CgroupV2Test {
 
   @Test
   void theGuardOfAFreezeThawsWhenItsInputEnds() throws Exception {
-    var containment = Containments.v2(mounts(), daemonId).orElseThrow();
+    var containment = ContainmentDetector.v2(mounts(), daemonId).orElseThrow();
     try {
-      startIn(containment.create("task", Limits.NONE).getFirst());
+      startIn(containment.create("task", CgroupLimits.NONE).getFirst());
       var freezer = containment.freezer("task").orElseThrow();
       try (var freeze = freezer.begin(Duration.ofHours(1))) {
         assertThat(freeze.settle()).isTrue();
@@ -106,11 +106,11 @@ class CgroupV2Test {
 
   @Test
   void limitsAreWrittenOrDeclaredUnenforced() throws Exception {
-    var containment = Containments.v2(mounts(), daemonId).orElseThrow();
+    var containment = ContainmentDetector.v2(mounts(), daemonId).orElseThrow();
     try {
       for (var feature : containment.features()) {
         if (feature.name().equals(CgroupFeature.PIDS_LIMIT) && feature.enforced()) {
-          var cgroup = containment.create("task", new Limits(0, 0, 7)).getFirst();
+          var cgroup = containment.create("task", new CgroupLimits(0, 0, 7)).getFirst();
           assertThat(Files.readString(cgroup.resolve("pids.max"))).isEqualTo("7\n");
         } else if (!feature.enforced()) {
           assertThat(feature.how()).contains("cannot be enabled here");
@@ -129,8 +129,9 @@ class CgroupV2Test {
 
   @Test
   void swapIsLimitedOnlyWhereTheKernelOffersItsFile(@TempDir Path top) throws Exception {
-    var v1 = Containments.v1(List.of("c " + top + " cgroup memory,freezer"), "a").orElseThrow();
-    var v2 = Containments.v2(List.of("c " + top + " cgroup2 rw"), "b").orElseThrow();
+    var v1 =
+        ContainmentDetector.v1(List.of("c " + top + " cgroup memory,freezer"), "a").orElseThrow();
+    var v2 = ContainmentDetector.v2(List.of("c " + top + " cgroup2 rw"), "b").orElseThrow();
     Files.createFile(top.resolve("cgroup.controllers"));
     assertThat(List.of(v1.limitsSwap(), v2.limitsSwap())).containsOnly(false);
 
@@ -143,13 +144,14 @@ class CgroupV2Test {
 
   @Test
   void v1NeedsTheFreezerAndSharedMountsAreJoinedOnce() throws Exception {
-    assertThat(Containments.v1(List.of("cgroup /x cgroup rw,memory 0 0"), daemonId)).isEmpty();
+    assertThat(ContainmentDetector.v1(List.of("cgroup /x cgroup rw,memory 0 0"), daemonId))
+        .isEmpty();
     var directory = Files.createTempDirectory("cgroup");
     var all =
-        Containments.v1(
+        ContainmentDetector.v1(
                 List.of("cgroup " + directory + " cgroup rw,cpu,cpuacct,freezer 0 0"), daemonId)
             .orElseThrow();
-    assertThat(all.create("task", Limits.NONE))
+    assertThat(all.create("task", CgroupLimits.NONE))
         .containsExactly(directory.resolve("skein").resolve(daemonId).resolve("task"));
     all.remove("task");
     all.tidy();

@@ -52,7 +52,7 @@ public final class EndpointPool {
   /// Chooses a ready replica that is not in `tried` and counts `session` as open on it. Null when
   /// there is none.
   public synchronized @Nullable Replica acquire(
-      Session session, long nowNanos, Collection<Replica> tried) {
+      ReplicaSession session, long nowNanos, Collection<Replica> tried) {
     var client = session.affinity();
     var chosen = preferredBy(session, nowNanos, tried);
     if (chosen == null) {
@@ -66,7 +66,7 @@ public final class EndpointPool {
   }
 
   /// Ends the session that [#acquire] counted.
-  public void release(Replica replica, Session session) {
+  public void release(Replica replica, ReplicaSession session) {
     boolean removed;
     synchronized (this) {
       removed = replica.sessions.remove(session);
@@ -88,7 +88,7 @@ public final class EndpointPool {
 
   /// Replaces the endpoints and evicts the sessions of removed replicas. An endpoint with a new
   /// address is a new replica; the sessions at its old address stay until the task is removed.
-  public void update(List<Endpoint> endpoints, Function<String, TaskLoad> loads) {
+  public void update(List<Endpoint> endpoints, Function<String, TaskConnections> loads) {
     var gone = new ArrayList<Replica>();
     var moved = new ArrayList<Replica>();
     synchronized (this) {
@@ -157,11 +157,12 @@ public final class EndpointPool {
     return !replica.ready();
   }
 
-  private synchronized List<Session> sessionsOf(Replica replica) {
+  private synchronized List<ReplicaSession> sessionsOf(Replica replica) {
     return List.copyOf(replica.sessions);
   }
 
-  private @Nullable Replica preferredBy(Session session, long nowNanos, Collection<Replica> tried) {
+  private @Nullable Replica preferredBy(
+      ReplicaSession session, long nowNanos, Collection<Replica> tried) {
     var preferred = session.preferred();
     if (preferred != null) {
       for (var each : ready) {
@@ -210,7 +211,8 @@ public final class EndpointPool {
         .filter(each -> !tried.contains(each))
         .max(
             Comparator.comparing((Replica each) -> !each.avoided(nowNanos))
-                .thenComparing(each -> each.endpoint, Affinity.order(Affinity.bucket(client))))
+                .thenComparing(
+                    each -> each.endpoint, SourceIpAffinity.order(SourceIpAffinity.bucket(client))))
         .orElse(null);
   }
 }

@@ -11,15 +11,15 @@ public final class Replica {
   public final InetSocketAddress address;
   public final String taskId;
 
-  final TaskLoad load;
-  final Set<Session> sessions = new HashSet<>();
+  final TaskConnections load;
+  final Set<ReplicaSession> sessions = new HashSet<>();
 
   Endpoint endpoint;
   boolean lost;
   int failures;
   long avoidUntilNanos;
 
-  Replica(Endpoint endpoint, TaskLoad load) {
+  Replica(Endpoint endpoint, TaskConnections load) {
     this.endpoint = endpoint;
     this.address = endpoint.address();
     this.taskId = endpoint.taskId();

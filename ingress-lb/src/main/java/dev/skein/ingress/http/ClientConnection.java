@@ -43,7 +43,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
   final PipelineSocket socket;
   final ConnectionAddresses origin;
   final ClientState client;
-  final Quota.Share share;
+  final ClientQuota.Share share;
   private final HttpListener listener;
 
   /// The port with `app=http`, or null at the ports of the routes.
@@ -62,7 +62,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
       StreamSocket accepted,
       ConnectionAddresses origin,
       @Nullable BackendService port,
-      Quota.Share share) {
+      ClientQuota.Share share) {
     this.loop = loop;
     this.listener = listener;
     this.origin = origin;
@@ -144,7 +144,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
 
   /// Returns the proxy's own error response.
   FullHttpResponse error(HttpResponseStatus status, @Nullable HttpRequest request) {
-    return port == null ? ErrorPages.error(status, request) : HttpRules.error(status);
+    return port == null ? ErrorPages.error(status, request) : HopByHopRules.error(status);
   }
 
   /// Counts a request that was refused before its backend was known.

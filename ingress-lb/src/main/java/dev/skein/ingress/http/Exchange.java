@@ -71,14 +71,14 @@ final class Exchange {
   }
 
   void start() {
-    repeatable = HttpRules.isRepeatable(request);
-    HttpRules.removeHopHeaders(request);
-    HttpRules.removeLookalikes(request);
+    repeatable = HopByHopRules.isRepeatable(request);
+    HopByHopRules.removeHopHeaders(request);
+    HopByHopRules.removeLookalikes(request);
     var port = connection.port();
     if (port == null) {
       decided(loop.table.router.decide(request, connection.client, arrivedNanos));
     } else {
-      HttpRules.addClient(request, connection.origin.client().getAddress());
+      HopByHopRules.addClient(request, connection.origin.client().getAddress());
       sendTo(port);
     }
   }
@@ -128,7 +128,7 @@ final class Exchange {
     // A port has no say, so it changes the protocol of no HTTP/1.1 client.
     boolean grpc =
         (visit != null || !(client instanceof Http1Client)) && ErrorPages.isGrpc(request);
-    return (grpc || route.getH2C()) && !isTunnel() && !HttpRules.isUpgrade(request);
+    return (grpc || route.getH2C()) && !isTunnel() && !HopByHopRules.isUpgrade(request);
   }
 
   /// Whether the client's input is past this request.
@@ -144,7 +144,7 @@ final class Exchange {
       state = State.UPGRADED;
     } else {
       state = State.WAITING;
-      to.begin(request, !HttpRules.hasBody(request));
+      to.begin(request, !HopByHopRules.hasBody(request));
       if (requestRead && to.equals(link)) {
         to.send(LastHttpContent.EMPTY_LAST_CONTENT);
       }
@@ -212,30 +212,30 @@ final class Exchange {
   void answer(HttpResponse response, boolean last) {
     boolean switches = response.status().equals(HttpResponseStatus.SWITCHING_PROTOCOLS);
     if (state != State.WAITING
-        || !HttpRules.isValid(response)
-        || (switches && !HttpRules.isUpgrade(request))) {
+        || !HopByHopRules.isValid(response)
+        || (switches && !HopByHopRules.isUpgrade(request))) {
       broken();
       return;
     }
     var used = requireNonNull(dispatch);
-    if (switches || !HttpRules.isInterim(response)) {
+    if (switches || !HopByHopRules.isInterim(response)) {
       status = response.status().code();
       used.target.answered(status);
       used.target.latency.addNanos(loop.now() - arrivedNanos);
     }
-    if (HttpRules.isInterim(response)) {
+    if (HopByHopRules.isInterim(response)) {
       state = switches ? State.SWITCHING : State.INTERIM;
       client.interim(response);
       return;
     }
     state = State.ANSWERING;
     // After an early answer, neither side knows whether the rest of the request will come.
-    reusable = requestRead && HttpRules.leavesLinkClean(request, response);
-    HttpRules.removeHopHeaders(response);
+    reusable = requestRead && HopByHopRules.leavesLinkClean(request, response);
+    HopByHopRules.removeHopHeaders(response);
     if (visit != null) {
       visit.answering(response, requireNonNull(used.taskId()));
     }
-    client.begin(response, last || HttpRules.hasNoBody(request, response));
+    client.begin(response, last || HopByHopRules.hasNoBody(request, response));
   }
 
   /// Passes on and releases a part of the answer's body, or bytes after an upgrade.

@@ -52,7 +52,7 @@ final class Http1Client extends ChannelInboundHandlerAdapter
         new HttpResponseEncoder() {
           @Override
           protected boolean isContentAlwaysEmpty(HttpResponse response) {
-            return HttpRules.hasNoBody(exchange == null ? null : exchange.request, response);
+            return HopByHopRules.hasNoBody(exchange == null ? null : exchange.request, response);
           }
         };
     connection.switchProtocol(this, detector, decoder, encoder, this);
@@ -91,8 +91,8 @@ final class Http1Client extends ChannelInboundHandlerAdapter
       refuse("connections", HttpResponseStatus.SERVICE_UNAVAILABLE);
     } else if (first instanceof HttpRequest request
         && request.decoderResult().isSuccess()
-        && HttpRules.isValid(request)) {
-      keepAlive = HttpRules.isHttp11(request) && HttpUtil.isKeepAlive(request);
+        && HopByHopRules.isValid(request)) {
+      keepAlive = HopByHopRules.isHttp11(request) && HttpUtil.isKeepAlive(request);
       exchange = new Exchange(connection, this, request);
       exchange.start();
     } else {
@@ -111,7 +111,7 @@ final class Http1Client extends ChannelInboundHandlerAdapter
   private void refuse(String reason, HttpResponseStatus status) {
     connection.refused(reason, status);
     var page = connection.error(status, null);
-    page.headers().set(HttpRules.CONNECTION, HttpHeaderValues.CLOSE);
+    page.headers().set(HopByHopRules.CONNECTION, HttpHeaderValues.CLOSE);
     socket.send(page);
     connection.finish();
   }
@@ -133,10 +133,10 @@ final class Http1Client extends ChannelInboundHandlerAdapter
     head.setProtocolVersion(HttpVersion.HTTP_1_1);
     keepAlive &= current.isRequestRead() && !connection.isLeaving() && HttpUtil.isKeepAlive(head);
     if (!keepAlive) {
-      head.headers().set(HttpRules.CONNECTION, HttpHeaderValues.CLOSE);
+      head.headers().set(HopByHopRules.CONNECTION, HttpHeaderValues.CLOSE);
     }
-    if (HttpRules.isHttp11(current.request)
-        && HttpRules.endsByClose(current.request, (HttpResponse) head)) {
+    if (HopByHopRules.isHttp11(current.request)
+        && HopByHopRules.endsByClose(current.request, (HttpResponse) head)) {
       HttpUtil.setTransferEncodingChunked(head, true);
     }
     socket.send(head);
@@ -253,7 +253,7 @@ final class Http1Client extends ChannelInboundHandlerAdapter
     private int units;
 
     Decoder() {
-      super(HttpRules.limits());
+      super(HopByHopRules.limits());
     }
 
     @Override
@@ -279,12 +279,12 @@ final class Http1Client extends ChannelInboundHandlerAdapter
 
     @Override
     protected AsciiString splitHeaderName(byte[] line, int start, int length) {
-      headBytes += Quota.FIELD_BYTES;
+      headBytes += ClientQuota.FIELD_BYTES;
       return super.splitHeaderName(line, start, length);
     }
 
     private void charge(int bytes) {
-      int more = bytes / Quota.UNIT_BYTES - units;
+      int more = bytes / ClientQuota.UNIT_BYTES - units;
       if (more > 0 && connection.share.tryTake(more)) {
         units += more;
       } else if (more > 0 && exchange == null) {

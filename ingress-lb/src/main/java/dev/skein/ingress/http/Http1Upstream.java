@@ -163,7 +163,7 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
 
   private final class Decoder extends HttpResponseDecoder {
     Decoder() {
-      super(HttpRules.limits());
+      super(HopByHopRules.limits());
     }
 
     @Override
@@ -180,7 +180,7 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
 
     @Override
     protected boolean isContentAlwaysEmpty(HttpMessage message) {
-      return HttpRules.hasNoBody(
+      return HopByHopRules.hasNoBody(
           exchange == null ? null : exchange.request, (HttpResponse) message);
     }
   }

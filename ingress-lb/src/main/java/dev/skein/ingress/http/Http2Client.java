@@ -69,7 +69,7 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
       request.trailers(headers);
       return;
     }
-    int units = 1 + Http2Messages.heapBytes(headers) / Quota.UNIT_BYTES;
+    int units = 1 + Http2Messages.heapBytes(headers) / ClientQuota.UNIT_BYTES;
     // Netty applies the limit on streams only after the client has acknowledged it.
     if (connection.isFinished()
         || state.numActiveStreams() > STREAMS_MAX
@@ -233,7 +233,7 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
 
     @Override
     public void interim(HttpResponse response) {
-      HttpRules.removeHopHeaders(response);
+      HopByHopRules.removeHopHeaders(response);
       begin(response, false);
     }
 

@@ -245,7 +245,7 @@ abstract class Http2Endpoint<S extends Http2Endpoint<S>.Stream> extends Http2Eve
       var settings =
           new Http2Settings()
               .initialWindowSize(STREAM_WINDOW_BYTES)
-              .maxHeaderListSize(HttpRules.HEADER_BYTES_MAX);
+              .maxHeaderListSize(HopByHopRules.HEADER_BYTES_MAX);
       connection(state);
       initialSettings(
           server ? settings.maxConcurrentStreams(STREAMS_MAX) : settings.pushEnabled(false));

@@ -32,7 +32,7 @@ final class Http2Messages {
   static int heapBytes(Http2Headers headers) {
     int bytes = 0;
     for (var field : headers) {
-      bytes += Quota.FIELD_BYTES + field.getKey().length() + field.getValue().length();
+      bytes += ClientQuota.FIELD_BYTES + field.getKey().length() + field.getValue().length();
     }
     return bytes;
   }
@@ -62,11 +62,11 @@ final class Http2Messages {
       if (!HttpUtil.isContentLengthSet(request)) {
         if (!last) {
           headers.set(HttpHeaderNames.TRANSFER_ENCODING, HttpHeaderValues.CHUNKED);
-        } else if (HttpRules.WITH_BODY.contains(request.method())) {
+        } else if (HopByHopRules.WITH_BODY.contains(request.method())) {
           headers.set(HttpHeaderNames.CONTENT_LENGTH, HttpHeaderValues.ZERO);
         }
       }
-      return (path.startsWith("/") || path.equals("*")) && HttpRules.isValid(request)
+      return (path.startsWith("/") || path.equals("*")) && HopByHopRules.isValid(request)
           ? request
           : null;
     } catch (IllegalArgumentException malformed) {

@@ -187,8 +187,8 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
         to.broken();
         return;
       }
-      answering = !HttpRules.isInterim(response);
-      if (!HttpRules.hasNoBody(to.request, response)) {
+      answering = !HopByHopRules.isInterim(response);
+      if (!HopByHopRules.hasNoBody(to.request, response)) {
         missingBytes = HttpUtil.getContentLength(response, -1L);
       }
       to.answer(response, last && missingBytes <= 0);

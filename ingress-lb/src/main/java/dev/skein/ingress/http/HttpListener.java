@@ -117,7 +117,7 @@ final class HttpListener {
     next.execute(() -> new ClientConnection(next, this, socket, origin, port, share).start());
   }
 
-  private Quota.@Nullable Share admit(@Nullable BackendService port, InetAddress client) {
+  private ClientQuota.@Nullable Share admit(@Nullable BackendService port, InetAddress client) {
     if (port != null) {
       return loop.quota.admit(port, loop.now());
     }

@@ -32,7 +32,7 @@ final class HttpLoop extends SocketLoop {
   private static final int CACHED_BUFFERS = 256;
 
   final ProxyTable table;
-  final Quota quota;
+  final ClientQuota quota;
   final UpstreamPool links = new UpstreamPool();
   final Set<ClientConnection> connections = new HashSet<>();
   private final ArrayDeque<PipelineSocket> unflushed = new ArrayDeque<>();
@@ -41,7 +41,7 @@ final class HttpLoop extends SocketLoop {
   private boolean shortage;
   private long warnedNanos;
 
-  HttpLoop(IoEventLoop io, LongSupplier nanoTime, ProxyTable table, Quota quota) {
+  HttpLoop(IoEventLoop io, LongSupplier nanoTime, ProxyTable table, ClientQuota quota) {
     super(io, nanoTime, CACHED_BUFFERS);
     this.table = table;
     this.quota = quota;

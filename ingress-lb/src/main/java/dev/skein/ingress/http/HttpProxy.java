@@ -35,7 +35,7 @@ public final class HttpProxy implements AutoCloseable {
   }
 
   private final ProxyTable table;
-  private final Quota quota;
+  private final ClientQuota quota;
   private final MultiThreadIoEventLoopGroup group;
   private final List<HttpLoop> loops = new ArrayList<>();
 
@@ -49,7 +49,7 @@ public final class HttpProxy implements AutoCloseable {
   public HttpProxy(
       MeshConfig config, InstantSource clock, LongSupplier nanoTime, Listener listener) {
     table = new ProxyTable(config, clock, listener);
-    quota = new Quota(config.descriptorsMax());
+    quota = new ClientQuota(config.descriptorsMax());
     group =
         new MultiThreadIoEventLoopGroup(
             config.eventLoopThreads(),

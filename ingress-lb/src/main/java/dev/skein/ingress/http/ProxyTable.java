@@ -7,7 +7,7 @@ import static java.util.stream.Collectors.toSet;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.balance.EndpointPool;
-import dev.skein.ingress.balance.TaskLoads;
+import dev.skein.ingress.balance.TaskConnectionTable;
 import dev.skein.ingress.route.Router;
 import dev.skein.model.Routes;
 import dev.skein.model.Times;
@@ -57,14 +57,14 @@ final class ProxyTable {
   private final Map<Integer, List<BackendService>> ports = new ConcurrentHashMap<>();
 
   private final Map<String, Service> services = new HashMap<>();
-  private final TaskLoads loads;
+  private final TaskConnectionTable loads;
   private Set<InetAddress> lost = Set.of();
 
   ProxyTable(MeshConfig config, InstantSource clock, HttpProxy.Listener listener) {
     this.config = config;
     this.clock = clock;
     this.listener = listener;
-    loads = new TaskLoads(listener::drained);
+    loads = new TaskConnectionTable(listener::drained);
   }
 
   /// The port with `app=http` that has this number, or null.

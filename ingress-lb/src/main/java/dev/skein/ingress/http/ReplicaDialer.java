@@ -1,7 +1,7 @@
 package dev.skein.ingress.http;
 
 import dev.skein.ingress.balance.Replica;
-import dev.skein.ingress.balance.Session;
+import dev.skein.ingress.balance.ReplicaSession;
 import dev.skein.ingress.socket.StreamSocket;
 import dev.skein.proto.v1.ProxyProtocol;
 import dev.skein.proto.v1.SessionAffinity;
@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// answers.
 ///
 /// Only an exchange counts as open on a replica, so a drain never waits for an idle client. Any
-/// thread may call the methods of [Session].
-final class ReplicaDialer implements Session {
+/// thread may call the methods of [ReplicaSession].
+final class ReplicaDialer implements ReplicaSession {
   final BackendService target;
   private final Exchange exchange;
   private final ClientConnection connection;
@@ -83,7 +83,7 @@ final class ReplicaDialer implements Session {
     var links =
         connection.links(
             header != ProxyProtocol.PROXY_PROTOCOL_UNSPECIFIED
-                || HttpRules.authenticatesConnection(exchange.request));
+                || HopByHopRules.authenticatesConnection(exchange.request));
     if (exchange.needsHttp2(settings.route())) {
       var shared = links.withRoom(next, now);
       if (shared == null) {

@@ -27,9 +27,9 @@ record Conntrack(Namespace host) {
           "(tcp|udp|sctp) +\\d+ (\\d+) (?!TIME_WAIT|CLOSED? |NONE).*? dport=(\\d+) .*?src=(\\S+)"
               + " \\S+ sport=(\\d+)");
 
-  private static final String NOT_CLOSING = "--mark=" + Ruleset.ENTERED;
+  private static final String NOT_CLOSING = "--mark=" + MeshRuleset.ENTERED;
   private static final String MARK =
-      NOT_CLOSING + "/0x" + Integer.toHexString(~(Ruleset.ENTERED ^ Ruleset.CLOSING));
+      NOT_CLOSING + "/0x" + Integer.toHexString(~(MeshRuleset.ENTERED ^ MeshRuleset.CLOSING));
 
   private static final int DELETE_ATTEMPTS_MAX = 10;
   private static final long RUN_SECONDS_MAX = 60;

@@ -70,7 +70,7 @@ public final class KernelMesh implements IngressMesh {
 
   private volatile Consumer<String> drained = task -> {};
   private volatile boolean wanted;
-  private volatile @Nullable Tunnel tunnel;
+  private volatile @Nullable MeshTunnel tunnel;
 
   // All guarded by this.
   private Map<PortKey, Planned> planned = Map.of();
@@ -114,7 +114,7 @@ public final class KernelMesh implements IngressMesh {
   /// @param port the UDP port of VXLAN
   /// @param mtu of the path between the nodes, in bytes; 0 for that of this node's interface
   public synchronized void members(Map<InetAddress, InetAddress> members, int port, int mtu) {
-    var next = new Tunnel(host, TunnelPeer.of(config.address(), members), port, mtu);
+    var next = new MeshTunnel(host, TunnelPeer.of(config.address(), members), port, mtu);
     if (!closed && !next.equals(tunnel)) {
       tunnel = next;
       follow(proxy.status());
@@ -203,7 +203,7 @@ public final class KernelMesh implements IngressMesh {
 
   /// Removes what this daemon or an earlier one has put into the kernel.
   private void remove() throws IOException {
-    if (!clean && (removing || nft.isWritten() || Tunnel.exists(host))) {
+    if (!clean && (removing || nft.isWritten() || MeshTunnel.exists(host))) {
       removing = true;
       planned = Map.of();
       traffic.setOpen(Map.of());

@@ -28,7 +28,7 @@ final class NftTable implements AutoCloseable {
   private final Object tunnelLock = new Object();
 
   /// Null while the kernel's table is missing or unknown.
-  private volatile @Nullable Tunnel writtenFor;
+  private volatile @Nullable MeshTunnel writtenFor;
 
   /// Differs for each table that the kernel has had.
   private final AtomicInteger generation = new AtomicInteger();
@@ -49,12 +49,12 @@ final class NftTable implements AutoCloseable {
   }
 
   /// The tunnel of the last [#write], if that succeeded.
-  @Nullable Tunnel tunnel() {
+  @Nullable MeshTunnel tunnel() {
     return writtenFor;
   }
 
   /// Writes the ports that changed, or the whole table when that is not enough.
-  synchronized void write(Tunnel tunnel, Map<PortKey, PortChain> rules) throws IOException {
+  synchronized void write(MeshTunnel tunnel, Map<PortKey, PortChain> rules) throws IOException {
     if (tunnel.equals(writtenFor)) {
       try {
         if (netlink == null) {
@@ -105,13 +105,13 @@ final class NftTable implements AutoCloseable {
   }
 
   private String list() throws IOException {
-    return host.run("nft", "--handle", "--numeric", "list table " + Ruleset.TABLE);
+    return host.run("nft", "--handle", "--numeric", "list table " + MeshRuleset.TABLE);
   }
 
   /// Takes the counters from a listing, and returns whether it is complete.
   private boolean read(String listing) {
     traffic.read(listing);
-    return Ruleset.isComplete(listing, frame, written.size());
+    return MeshRuleset.isComplete(listing, frame, written.size());
   }
 
   private synchronized void check() throws IOException {
@@ -123,20 +123,20 @@ final class NftTable implements AutoCloseable {
       if (read(list())) {
         return;
       }
-      log.warn("restoring the table {}: another program has changed it", Ruleset.TABLE);
+      log.warn("restoring the table {}: another program has changed it", MeshRuleset.TABLE);
     } catch (IOException e) {
-      log.warn("restoring the table {}: {}", Ruleset.TABLE, e.getMessage());
+      log.warn("restoring the table {}: {}", MeshRuleset.TABLE, e.getMessage());
     }
     replace(tunnel, written);
   }
 
-  private void replace(Tunnel tunnel, Map<PortKey, PortChain> rules) throws IOException {
+  private void replace(MeshTunnel tunnel, Map<PortKey, PortChain> rules) throws IOException {
     try {
       // Without this program no drain would know its end.
       host.run("conntrack", "--count");
-      frame = Ruleset.frame(tunnel, tunnel.segmentSize());
+      frame = MeshRuleset.frame(tunnel, tunnel.segmentSize());
       host.nft(
-          Ruleset.DELETE
+          MeshRuleset.DELETE
               + frame
               + rules.values().stream().map(PortChain::script).collect(Collectors.joining()));
       // After the table, which keeps strangers out of the tunnel.
@@ -158,9 +158,9 @@ final class NftTable implements AutoCloseable {
   synchronized void delete() throws IOException {
     writtenFor = null;
     close();
-    host.nft(Ruleset.DELETE);
+    host.nft(MeshRuleset.DELETE);
     synchronized (tunnelLock) {
-      Tunnel.remove(host);
+      MeshTunnel.remove(host);
     }
   }
 

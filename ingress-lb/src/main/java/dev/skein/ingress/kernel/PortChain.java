@@ -5,7 +5,7 @@ import dev.skein.host.net.NftRule;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
-import dev.skein.ingress.balance.Affinity;
+import dev.skein.ingress.balance.SourceIpAffinity;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.SessionAffinity;
@@ -50,8 +50,8 @@ record PortChain(
     boolean sticky = port.options().getAffinity() == SessionAffinity.SESSION_AFFINITY_CLIENT;
     var chosen =
         sticky
-            ? IntStream.range(0, Affinity.BUCKETS)
-                .mapToObj(i -> Collections.max(ready, Affinity.order(i)))
+            ? IntStream.range(0, SourceIpAffinity.BUCKETS)
+                .mapToObj(i -> Collections.max(ready, SourceIpAffinity.order(i)))
             : ready.stream();
     return Optional.of(
         new PortChain(
@@ -91,7 +91,7 @@ record PortChain(
 
   /// The transaction that turns one set of chains into another.
   static NftBatch changes(Map<PortKey, PortChain> before, Map<PortKey, PortChain> after) {
-    var batch = new NftBatch(NftBatch.IP, Ruleset.NAME);
+    var batch = new NftBatch(NftBatch.IP, MeshRuleset.NAME);
     for (var chain : before.values()) {
       if (!after.containsKey(chain.port)) {
         batch.deleteElement("ports", chain.key()).deleteChain(chain.name());
@@ -113,7 +113,7 @@ record PortChain(
 
   private NftRule rule() {
     var here = addresses.isEmpty() ? NftRule.ANY : NftRule.ANY.toAnyInIpTable(addresses);
-    var rule = here.protocol(NftRule.number(port.protocol())).markConnection(Ruleset.ENTERED);
+    var rule = here.protocol(NftRule.number(port.protocol())).markConnection(MeshRuleset.ENTERED);
     return sticky ? rule.dnatByClient(targets) : rule.dnatInTurn(targets);
   }
 
@@ -134,11 +134,11 @@ record PortChain(
     add rule %1$s %2$s %8$smeta l4proto %3$s ct mark set %5$s dnat to %6$s map { %7$s }
     """
         .formatted(
-            Ruleset.TABLE,
+            MeshRuleset.TABLE,
             name(),
             port.protocolName(),
             port.port(),
-            Ruleset.ENTERED,
+            MeshRuleset.ENTERED,
             choice,
             map,
             here);

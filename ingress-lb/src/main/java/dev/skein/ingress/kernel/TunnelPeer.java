@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/// A node at one end of the [Tunnel].
+/// A node at one end of the [MeshTunnel].
 ///
 /// @param address the node's address, as endpoints name it
 /// @param dataAddress where it sends and receives VXLAN

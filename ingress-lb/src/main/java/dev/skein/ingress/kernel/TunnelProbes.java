@@ -56,7 +56,7 @@ final class TunnelProbes {
   }
 
   /// Probes every peer that has no probe under way, at most once a period.
-  synchronized void send(Tunnel tunnel, LongSupplier nanoTime) throws IOException {
+  synchronized void send(MeshTunnel tunnel, LongSupplier nanoTime) throws IOException {
     long nowNanos = nanoTime.getAsLong();
     if (Math.abs(nowNanos - sentNanos) < PERIOD.toNanos()) {
       return;
@@ -74,7 +74,7 @@ final class TunnelProbes {
   }
 
   /// Tells the peers this node's further addresses: the tunnel can't bring us our own packets.
-  static void announce(Tunnel tunnel) throws IOException {
+  static void announce(MeshTunnel tunnel) throws IOException {
     var further =
         tunnel.host().call(LocalAddresses::all).stream()
             .filter(each -> each instanceof Inet4Address && !each.isLoopbackAddress())
@@ -121,7 +121,7 @@ final class TunnelProbes {
     misses.clear();
   }
 
-  private static SocketChannel connect(Tunnel tunnel, InetAddress from, InetAddress to)
+  private static SocketChannel connect(MeshTunnel tunnel, InetAddress from, InetAddress to)
       throws IOException {
     var channel = tunnel.host().call(SocketChannel::open);
     try {

@@ -1,10 +1,10 @@
 package dev.skein.ingress.process;
 
-import dev.skein.host.cgroup.Containments;
-import dev.skein.host.process.Priority;
+import dev.skein.host.cgroup.ContainmentDetector;
+import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
-import dev.skein.model.Release;
+import dev.skein.model.ReleaseInfo;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -53,7 +53,7 @@ public record ProxyCommand(
   String build() {
     var parts = new ArrayList<Object>(List.of(java(), address.getHostAddress()));
     try {
-      parts.add(Release.in(Release.home()).version());
+      parts.add(ReleaseInfo.in(ReleaseInfo.home()).version());
     } catch (IOException e) {
       parts.add("unreleased");
     }
@@ -79,7 +79,8 @@ public record ProxyCommand(
     Files.setPosixFilePermissions(directory.path(), PosixFilePermissions.fromString("rwx------"));
     // These two are settings of a thread, so the JVM can't make them for itself.
     var setpriv = List.of(Programs.require("setpriv"), "--no-new-privs", "--inh-caps=-all");
-    var nice = Priority.isRaised() ? List.<String>of() : List.of(Programs.require("nice"), "-n3");
+    var nice =
+        DaemonPriority.isRaised() ? List.<String>of() : List.of(Programs.require("nice"), "-n3");
     var arguments =
         List.of(
             MAIN,
@@ -99,8 +100,8 @@ public record ProxyCommand(
     environment.put("CLASSPATH", classPath);
     environment.put("LC_ALL", "C.UTF-8");
     environment.put("MALLOC_ARENA_MAX", "4");
-    var process = Priority.start(builder);
-    Containments.separate(process.pid());
+    var process = DaemonPriority.start(builder);
+    ContainmentDetector.separate(process.pid());
     return process;
   }
 }

@@ -60,7 +60,7 @@ final class ProxyHandle {
   private final Queue<CompletableFuture<Void>> unanswered = new ArrayDeque<>();
   private int silentTicks;
   private volatile @Nullable ProcessId process;
-  private volatile @Nullable ControlSocket control;
+  private volatile @Nullable ProxyControlSocket control;
   private volatile boolean released;
 
   /// @param process null to start one
@@ -98,7 +98,7 @@ final class ProxyHandle {
     }
   }
 
-  private ControlSocket connect(String build) throws IOException {
+  private ProxyControlSocket connect(String build) throws IOException {
     var id = process;
     if (id == null) {
       id =
@@ -109,7 +109,7 @@ final class ProxyHandle {
     }
     while (true) {
       try {
-        return ControlSocket.connect(
+        return ProxyControlSocket.connect(
             command.directory().path(), ProxyDirectory.socketName(id.pid()));
       } catch (IOException e) {
         if (released || !ProcFs.alive(id)) {

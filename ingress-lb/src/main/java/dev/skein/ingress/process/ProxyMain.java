@@ -74,7 +74,7 @@ public final class ProxyMain {
     LogManager.getLogManager().reset();
     LogManager.getLogManager().getLogger("").addHandler(reports);
     int server =
-        ControlSocket.listen(
+        ProxyControlSocket.listen(
             directory.path(), ProxyDirectory.socketName(ProcessHandle.current().pid()));
     var journal = ProxyDirectory.pathOf(ProxyDirectory.pin(directory.journal()));
     var config =
@@ -84,7 +84,7 @@ public final class ProxyMain {
             .withDescriptorsMax(Math.max(1, Libc.call("getdtablesize", 0) - OWN_DESCRIPTORS));
     // Every thread is needed. The daemon starts another proxy, and quotes the output.
     Thread.setDefaultUncaughtExceptionHandler(ProxyMain::crash);
-    Privileges.drop(logs);
+    PrivilegeDrop.drop(logs);
     var main =
         new ProxyMain(
             new HttpProxy(config, InstantSource.system(), System::nanoTime, reports),
@@ -93,7 +93,7 @@ public final class ProxyMain {
     Runtime.getRuntime().addShutdownHook(new Thread(main::finish));
     Thread.ofPlatform().name("proxy-watch").daemon().start(() -> main.watch(journal));
     while (true) {
-      try (var daemon = ControlSocket.accept(server)) {
+      try (var daemon = ProxyControlSocket.accept(server)) {
         main.obey(daemon);
       } catch (IOException e) {
         log.debug("the daemon has gone", e);
@@ -117,7 +117,7 @@ public final class ProxyMain {
     }
   }
 
-  private void obey(ControlSocket daemon) throws IOException {
+  private void obey(ProxyControlSocket daemon) throws IOException {
     var own = List.copyOf(sockets.values());
     var hello =
         ProxyHello.newBuilder().setBuild(build).setRetiring(retired != null).setSockets(own.size());

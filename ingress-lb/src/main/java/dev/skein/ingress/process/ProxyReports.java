@@ -27,7 +27,7 @@ final class ProxyReports extends Handler implements HttpProxy.Listener {
   private final ServiceTable services = new ServiceTable();
   private final Set<String> drained = new HashSet<>();
   private final List<String> warnings = new ArrayList<>();
-  private @Nullable ControlSocket daemon;
+  private @Nullable ProxyControlSocket daemon;
 
   ProxyReports(AccessLog requests) {
     this.requests = requests;
@@ -40,7 +40,7 @@ final class ProxyReports extends Handler implements HttpProxy.Listener {
 
   /// Sends the first report of a connection.
   synchronized void greet(
-      ControlSocket next, ProxyReport.Builder hello, Collection<ListeningSocket> sockets) {
+      ProxyControlSocket next, ProxyReport.Builder hello, Collection<ListeningSocket> sockets) {
     daemon = next;
     next.post(hello.addAllDrained(drained).addAllWarnings(warnings).build(), sockets);
     warnings.clear();

@@ -63,7 +63,7 @@ public final class ProxySupervisor {
   private final List<Runnable> unconfirmed = new ArrayList<>();
 
   /// The counts of ended proxies, less those that adopted proxies had made for an earlier daemon.
-  private final StatsSum past = new StatsSum();
+  private final ProxyStatsSum past = new ProxyStatsSum();
 
   private String build = "";
   private boolean hasTable;
@@ -243,7 +243,7 @@ public final class ProxySupervisor {
       answers = greeted().map(link -> link.order(ProxyOrder.newBuilder().setCount(true))).toList();
     }
     await(answers);
-    var sum = new StatsSum();
+    var sum = new ProxyStatsSum();
     synchronized (this) {
       sum.add(past.build());
       links.forEach(link -> sum.add(link.stats));

@@ -6,7 +6,7 @@ import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.RateLimit;
-import dev.skein.ingress.balance.TaskLoads;
+import dev.skein.ingress.balance.TaskConnectionTable;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
 import dev.skein.model.Backoff;
@@ -108,7 +108,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   }
 
   /// Takes the port's current settings and endpoints.
-  final void serve(PublishedPort next, TaskLoads loads) {
+  final void serve(PublishedPort next, TaskConnectionTable loads) {
     if (!next.equals(port)) {
       loads.replace(port.endpoints(), next.endpoints());
       boolean changesHands = next.isHttp() != isHttp();
@@ -120,7 +120,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     }
   }
 
-  final void dropEndpoints(TaskLoads loads) {
+  final void dropEndpoints(TaskConnectionTable loads) {
     serve(withoutEndpoints(port), loads);
   }
 

@@ -7,7 +7,7 @@ import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
-import dev.skein.ingress.balance.TaskLoads;
+import dev.skein.ingress.balance.TaskConnectionTable;
 import dev.skein.ingress.process.ProxyCommand;
 import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.ingress.socket.DescriptorBudget;
@@ -52,7 +52,7 @@ public final class ProxyMesh implements IngressMesh {
 
   // All guarded by this.
   private final Map<PortKey, PortListener> listeners = new HashMap<>();
-  private final TaskLoads tasks = new TaskLoads(this::release);
+  private final TaskConnectionTable tasks = new TaskConnectionTable(this::release);
   private @Nullable EndpointTable table;
   private @Nullable MultiThreadIoEventLoopGroup group;
   private List<MeshLoop> loops = List.of();

@@ -1,6 +1,6 @@
 package dev.skein.ingress.proxy;
 
-import dev.skein.ingress.balance.Session;
+import dev.skein.ingress.balance.ReplicaSession;
 import java.util.concurrent.TimeUnit;
 
 /// One client's wait for a replica, between its rounds of attempts. Confined to its event loop.
@@ -28,7 +28,7 @@ final class ReplicaWait {
     if (!held && listener.tryHold(this)) {
       held = true;
       sinceNanos = now;
-      pauseNanos = Session.PAUSE_FIRST_NANOS;
+      pauseNanos = ReplicaSession.PAUSE_FIRST_NANOS;
     }
     long left = sinceNanos + listener.holdNanos() - now;
     if (!held || left <= 0 || listener.isClosed()) {
@@ -36,7 +36,7 @@ final class ReplicaWait {
       return false;
     }
     var _ = loop.io.schedule(retry, Math.min(pauseNanos, left), TimeUnit.NANOSECONDS);
-    pauseNanos = Math.min(pauseNanos * 2, Session.PAUSE_MAX_NANOS);
+    pauseNanos = Math.min(pauseNanos * 2, ReplicaSession.PAUSE_MAX_NANOS);
     return true;
   }
 

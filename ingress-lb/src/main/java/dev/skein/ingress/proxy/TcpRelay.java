@@ -1,7 +1,7 @@
 package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.balance.Replica;
-import dev.skein.ingress.balance.Session;
+import dev.skein.ingress.balance.ReplicaSession;
 import dev.skein.ingress.socket.ConnectionAddresses;
 import dev.skein.ingress.socket.StreamSocket;
 import java.io.IOException;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// A client is not read until it has a replica: its early bytes stay in the kernel, bounded by the
 /// socket's receive window, and cost the mesh nothing. One event loop has both sockets, and its
 /// thread owns all state here. Any thread may call [#evict].
-final class TcpRelay implements Session {
+final class TcpRelay implements ReplicaSession {
   private enum State {
     CONNECTING,
     HELD,

@@ -1,7 +1,7 @@
 package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.balance.Replica;
-import dev.skein.ingress.balance.Session;
+import dev.skein.ingress.balance.ReplicaSession;
 import dev.skein.ingress.socket.PacketSocket;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The last datagram is kept until the replica has answered once. If the replica turns out to be
 /// gone (ICMP port unreachable), another one gets that datagram and the client notices nothing.
-final class UdpSession implements Session {
+final class UdpSession implements ReplicaSession {
   final InetSocketAddress client;
 
   private final UdpBinding binding;

@@ -13,11 +13,11 @@ import org.junit.jupiter.api.Test;
 
 class EndpointPoolTest {
   private static final long MILLI = 1_000_000;
-  private static final Session ANOTHER = gone -> {};
+  private static final ReplicaSession ANOTHER = gone -> {};
 
   private final EndpointPool pool = new EndpointPool(10_000 * MILLI, 0);
   private final List<String> evicted = new ArrayList<>();
-  private final Map<String, TaskLoad> loads = new HashMap<>();
+  private final Map<String, TaskConnections> loads = new HashMap<>();
 
   @Test
   void equalLoadIsSpreadExactly() {
@@ -152,7 +152,7 @@ class EndpointPoolTest {
   private Replica choose(List<Replica> tried, long now) {
     // A new object each time, as each connection is.
     var session =
-        new Session() {
+        new ReplicaSession() {
           @Override
           public void evict(Replica gone) {
             evicted.add(gone.endpoint.taskId());
@@ -165,8 +165,8 @@ class EndpointPoolTest {
     pool.update(endpoints, this::load);
   }
 
-  private TaskLoad load(String task) {
-    return loads.computeIfAbsent(task, id -> new TaskLoad(id, drained -> {}));
+  private TaskConnections load(String task) {
+    return loads.computeIfAbsent(task, id -> new TaskConnections(id, drained -> {}));
   }
 
   private static List<Endpoint> endpoints(int count) {

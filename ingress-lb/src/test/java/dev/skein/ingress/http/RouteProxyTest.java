@@ -435,8 +435,8 @@ class RouteProxyTest {
 
   @Test
   void oneAddressGetsItsShareAndLeavesRoomForOthers() throws Exception {
-    var quota = new Quota(100_000);
-    var shares = new ArrayList<Quota.Share>();
+    var quota = new ClientQuota(100_000);
+    var shares = new ArrayList<ClientQuota.Share>();
     for (var share = quota.admit(InetAddress.ofLiteral("2001:db8::1"), false);
         share != null;
         share = quota.admit(InetAddress.ofLiteral("2001:db8::2"), false)) {
@@ -452,17 +452,17 @@ class RouteProxyTest {
 
   @Test
   void idleConnectionsTakeOneDescriptorEachAndGiveAllBack() {
-    var quota = new Quota(100);
+    var quota = new ClientQuota(100);
     for (int round = 0; round < 2; round++) {
-      var shares = new ArrayList<Quota.Share>();
+      var shares = new ArrayList<ClientQuota.Share>();
       for (int i = 0; i < 75; i++) {
         shares.add(requireNonNull(quota.admit(LOOPBACK, false), "connection " + i));
         shares.getLast().lend();
         shares.getLast().lend();
       }
 
-      assertThat(shares.stream().filter(Quota.Share::tryReclaim)).hasSize(24);
-      shares.forEach(Quota.Share::close);
+      assertThat(shares.stream().filter(ClientQuota.Share::tryReclaim)).hasSize(24);
+      shares.forEach(ClientQuota.Share::close);
     }
   }
 

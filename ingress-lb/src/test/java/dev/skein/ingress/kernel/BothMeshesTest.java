@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
-import dev.skein.ingress.balance.Affinity;
+import dev.skein.ingress.balance.SourceIpAffinity;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.ProxyProtocol;
 import dev.skein.proto.v1.SessionAffinity;
@@ -262,7 +262,7 @@ class BothMeshesTest {
     for (int last = 200; last < 208; last++) {
       var client = "10.9.0." + last;
       site.outside.ip(List.of("address add " + client + "/24 dev switch"));
-      var task = Collections.max(List.of(near, far), Affinity.order(last)).taskId();
+      var task = Collections.max(List.of(near, far), SourceIpAffinity.order(last)).taskId();
       chosen.add(task);
       for (var node : List.of(site.first, site.first, site.second)) {
         assertThat(node.askFrom(site.outside, client))

@@ -74,7 +74,7 @@ class KernelMeshTest {
       var address = InetAddress.ofLiteral(text);
       peers.add(new TunnelPeer(address, address, peers.size()));
     }
-    new Tunnel(site.outside, peers, 4789, 0).ensure();
+    new MeshTunnel(site.outside, peers, 4789, 0).ensure();
     assertThat(site.outside.ip(List.of("route show table all")))
         .contains("via 10.9.0.1 dev skmesh")
         .doesNotContain("via 255.");
@@ -102,10 +102,10 @@ class KernelMeshTest {
         .setTargetPort(80)
         .setTaskAddr("169.254.64.2");
     site.first.mesh.apply(EndpointTable.EMPTY);
-    assertThat(Tunnel.exists(site.first.host)).isFalse();
+    assertThat(MeshTunnel.exists(site.first.host)).isFalse();
 
     site.first.mesh.apply(new EndpointTable(List.of(), List.of(service.build())));
-    assertThat(Tunnel.exists(site.first.host)).isTrue();
+    assertThat(MeshTunnel.exists(site.first.host)).isTrue();
   }
 
   private static EndpointTable at(EndpointTable table, String... addresses) {
@@ -312,7 +312,7 @@ class KernelMeshTest {
   void theProxyTakesOverWhenANodeHasTheLinkButNoRules() throws IOException {
     site.apply(far);
     site.second.mesh.close();
-    site.second.host.nft(Ruleset.DELETE);
+    site.second.host.nft(MeshRuleset.DELETE);
     Await.until(
         "the kernel gives up the port",
         () -> !site.first.run("nft", "list ruleset").contains("numgen"));

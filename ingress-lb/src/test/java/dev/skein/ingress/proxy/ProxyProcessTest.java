@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.skein.host.cgroup.Containments;
+import dev.skein.host.cgroup.ContainmentDetector;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
@@ -130,7 +130,7 @@ class ProxyProcessTest {
     directory.endAll();
     replica.stop(0);
     assertThat(proxies()).isEmpty();
-    Containments.sweep();
+    ContainmentDetector.sweep();
   }
 
   @Test

@@ -5,12 +5,12 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.admission.UserAdmission;
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.plan.cluster.FeaturePlanner;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.GenericResourceRules;
 import dev.skein.manager.service.admission.ServiceAdmission;
@@ -18,7 +18,7 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.admission.VolumeWarnings;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.NodeSpec;
@@ -76,7 +76,7 @@ public final class Admission {
   /// Checks that the principal may ask for the mutation, and validates it.
   ///
   /// @throws Rejection if the mutation is not allowed
-  public Admitted admit(ClusterState state, Principal principal, Mutation mutation)
+  public AdmissionResult admit(ClusterState state, Principal principal, Mutation mutation)
       throws Rejection {
     var needed =
         switch (mutation) {
@@ -101,7 +101,7 @@ public final class Admission {
   /// Validates a mutation against a state, whoever asks.
   ///
   /// @throws Rejection if the mutation is not allowed
-  public Admitted admit(ClusterState state, Mutation mutation) throws Rejection {
+  public AdmissionResult admit(ClusterState state, Mutation mutation) throws Rejection {
     var admitted = decide(state, mutation);
     for (var change : admitted.changes()) {
       var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
@@ -116,19 +116,20 @@ public final class Admission {
 
   /// Refuses fields that some managers don't know yet: those managers would stop.
   public static void requireKnown(ClusterState state, Message object) throws Rejection {
-    var newer = Features.beyond(Features.level(state.cluster()), object);
+    var newer = FeatureLevels.beyond(FeatureLevels.level(state.cluster()), object);
     if (newer != null) {
-      var leaderKnows = Features.beyond(Features.PROGRAM, object) == null;
+      var leaderKnows = FeatureLevels.beyond(FeatureLevels.PROGRAM, object) == null;
       throw precondition(
           "not all managers know `%s` yet: update skein on %s",
           newer,
           String.join(
               ", ",
-              FeaturePlanner.below(leaderKnows ? Features.PROGRAM : Features.PROGRAM + 1, state)));
+              FeatureLevelPlanner.below(
+                  leaderKnows ? FeatureLevels.PROGRAM : FeatureLevels.PROGRAM + 1, state)));
     }
   }
 
-  private Admitted decide(ClusterState state, Mutation mutation) throws Rejection {
+  private AdmissionResult decide(ClusterState state, Mutation mutation) throws Rejection {
     return switch (mutation) {
       case Mutation.CreateService(var request, var id, var now) ->
           ServiceAdmission.create(state, request, id, now);
@@ -149,12 +150,12 @@ public final class Admission {
     };
   }
 
-  private static Admitted removeService(ClusterState state, RemoveServiceRequest request)
+  private static AdmissionResult removeService(ClusterState state, RemoveServiceRequest request)
       throws Rejection {
     var removal = ServiceAdmission.remove(state, request);
     var changes = new ArrayList<>(removal.changes());
-    changes.addAll(Stacks.interruption(state, Lookup.service(state, removal.id())));
-    return new Admitted(removal.id(), changes, removal.warnings());
+    changes.addAll(Stacks.interruption(state, ObjectLookup.service(state, removal.id())));
+    return new AdmissionResult(removal.id(), changes, removal.warnings());
   }
 
   private static KindRules<?> rules(Object object) throws Rejection {
@@ -170,7 +171,7 @@ public final class Admission {
     throw Rejection.invalid("objects of kind %d have calls of their own", kind);
   }
 
-  private static <M extends Message> Admitted create(
+  private static <M extends Message> AdmissionResult create(
       KindRules<M> rules, ClusterState state, Object object, String id) throws Rejection {
     var kind = rules.kind();
     var admitted = rules.create(state, kind.in(object), id);

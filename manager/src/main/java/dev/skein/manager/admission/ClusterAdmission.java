@@ -6,18 +6,18 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import dev.skein.manager.access.admission.ApiPortRules;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.query.Lookup;
-import dev.skein.manager.route.admission.RoutingRules;
+import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.route.admission.ClusterRoutingRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ExtensionFields;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.ContainerSpec;
@@ -36,8 +36,9 @@ record ClusterAdmission(SecureRandom random) {
   /// With shorter periods, managers of a full cluster would mostly handle heartbeats.
   private static final Duration HEARTBEAT_MIN = Duration.ofMillis(100);
 
-  Admitted update(ClusterState state, UpdateClusterRequest request, Instant now) throws Rejection {
-    var cluster = Lookup.cluster(state);
+  AdmissionResult update(ClusterState state, UpdateClusterRequest request, Instant now)
+      throws Rejection {
+    var cluster = ObjectLookup.cluster(state);
     Mutation.requireVersion(
         request.hasVersion(),
         request.getVersion(),
@@ -50,7 +51,7 @@ record ClusterAdmission(SecureRandom random) {
               ? ExtensionFields.kept(cluster.getSpec(), request.getSpec())
               : request.getSpec();
       check(spec);
-      RoutingRules.checkChange(state, spec.getRouting());
+      ClusterRoutingRules.checkChange(state, spec.getRouting());
       ApiPortRules.checkChange(state, spec);
       updated.setSpec(spec);
       schedule(state, cluster.getSpec(), updated);
@@ -67,7 +68,7 @@ record ClusterAdmission(SecureRandom random) {
     }
     lock(updated, request.getRotateUnlockKey());
     rotateRoot(state, updated, now);
-    return Admitted.of(cluster.getId(), ChangeSets.update(updated.build()));
+    return AdmissionResult.of(cluster.getId(), ChangeSets.update(updated.build()));
   }
 
   /// New settings make a backup due at once, so that a mistake shows while its author still looks.
@@ -77,7 +78,7 @@ record ClusterAdmission(SecureRandom random) {
     if (!spec.hasBackup()) {
       cluster.clearBackupStatus();
     } else if (!before.hasBackup() || !spec.getBackup().equals(before.getBackup())) {
-      BackupRules.check(state, spec.getBackup());
+      ClusterBackupRules.check(state, spec.getBackup());
       if (cluster.hasBackupStatus()) {
         cluster.getBackupStatusBuilder().clearNextAt();
       }
@@ -98,7 +99,7 @@ record ClusterAdmission(SecureRandom random) {
   /// Begins a rotation if the spec counts one more. The count never falls: clients may omit it.
   private void rotateRoot(ClusterState state, Cluster.Builder cluster, Instant now)
       throws Rejection {
-    var before = Lookup.cluster(state).getSpec().getCaConfig().getForceRotate();
+    var before = ObjectLookup.cluster(state).getSpec().getCaConfig().getForceRotate();
     var asked = cluster.getSpec().getCaConfig().getForceRotate();
     if (asked < before) {
       cluster.getSpecBuilder().getCaConfigBuilder().setForceRotate(before);
@@ -114,7 +115,7 @@ record ClusterAdmission(SecureRandom random) {
     for (var node : state.nodes().values()) {
       // Managers learn a node's platform and level when it first connects.
       if (node.getDescription().hasPlatform()
-          && Features.level(node) < Feature.FEATURE_CONTAINERS_VALUE) {
+          && FeatureLevels.level(node) < Feature.FEATURE_CONTAINERS_VALUE) {
         throw precondition(
             "node %s can't follow a rotation: update skein on it", NodeNames.of(node));
       }
@@ -125,7 +126,7 @@ record ClusterAdmission(SecureRandom random) {
   static void check(ClusterSpec spec) throws Rejection {
     SpecLimits.checkSize("cluster", spec);
     SpecLimits.checkLabels("cluster", spec.getLabelsMap());
-    RoutingRules.check(spec.getRouting());
+    ClusterRoutingRules.check(spec.getRouting());
     ApiPortRules.check(spec);
     var dispatcher = spec.getDispatcher();
     DurationRules.checkAtLeast(

@@ -4,17 +4,17 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
@@ -25,7 +25,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import dev.skein.template.Template;
 import dev.skein.template.TemplateException;
 import java.util.ArrayList;
@@ -61,8 +61,8 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
   private static final int USERS_SHOWN = 10;
 
   @Override
-  public Admitted create(ClusterState state, Config asked, String id) throws Rejection {
-    return Admitted.of(id, creation(state, asked.getSpec(), id));
+  public AdmissionResult create(ClusterState state, Config asked, String id) throws Rejection {
+    return AdmissionResult.of(id, creation(state, asked.getSpec(), id));
   }
 
   private Change creation(ClusterState state, ConfigSpec spec, String id) throws Rejection {
@@ -82,7 +82,7 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
       checkTemplate(spec);
     }
     if (sealsBackups(state, spec)) {
-      BackupRules.checkPassphrase(spec);
+      ClusterBackupRules.checkPassphrase(spec);
     }
     var config = Config.newBuilder().setId(id).setSpec(spec).build();
     checkRoom(state, 1, config.getSerializedSize());
@@ -115,7 +115,7 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
 
   /// Changes the labels, or makes a new version. A spec without data keeps the data.
   @Override
-  public Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
+  public AdmissionResult update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
     var config = latest(state, update.request().getRef());
     var asked = kind.in(update.request().getObject());
     var version = config.getVersion();
@@ -135,11 +135,11 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
     SpecLimits.checkLabels(kind.toString(), spec.getLabelsMap());
     var updated = config.toBuilder().setSpec(spec).build();
     checkRoom(state, 0, updated.getSerializedSize() - config.getSerializedSize());
-    return Admitted.of(config.getId(), ChangeSets.update(kind, updated));
+    return AdmissionResult.of(config.getId(), ChangeSets.update(kind, updated));
   }
 
   /// Makes the new version and updates its users, all or nothing.
-  private Admitted rotate(
+  private AdmissionResult rotate(
       ClusterState state, Config config, ConfigSpec spec, Mutation.UpdateObject update)
       throws Rejection {
     var changes = new ArrayList<Change>();
@@ -156,23 +156,23 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
       var task = FileReference.redirect(user.getSpec().getTaskTemplate(), versions, update.id());
       changes.add(ChangeSets.update(ServiceAdmission.rotated(state, user, task, update.now())));
     }
-    if (ChangeSets.of(update.now(), changes).getSerializedSize() > Limits.BYTES_PER_SET) {
+    if (ChangeSets.of(update.now(), changes).getSerializedSize() > StateLimits.BYTES_PER_SET) {
       throw exhausted(
           "%s %s and its %d services are too large for one change: create another one, and update"
               + " the services one by one",
           kind, spec.getName(), users.size());
     }
-    return new Admitted(update.id(), changes, List.of());
+    return new AdmissionResult(update.id(), changes, List.of());
   }
 
   /// Removes all versions. An update under way may still roll back to them.
   @Override
-  public Admitted remove(ClusterState state, String ref) throws Rejection {
+  public AdmissionResult remove(ClusterState state, String ref) throws Rejection {
     var config = latest(state, ref);
     if (sealsBackups(state, config.getSpec())) {
       throw invalid("secret '%s' is in use by the scheduled backups", config.getSpec().getName());
     }
-    var repository = Repositories.using(state, config.getSpec().getName());
+    var repository = BackupRepositories.using(state, config.getSpec().getName());
     if (kind.equals(Kinds.SECRET) && repository != null) {
       throw invalid(
           "secret '%s' is in use by the repository %s",
@@ -207,7 +207,7 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
                     id.equals(config.getId())
                         ? ChangeSets.remove(kind, id, config.getVersion())
                         : ChangeSets.remove(kind, id));
-    return new Admitted(config.getId(), changes.toList(), List.of());
+    return new AdmissionResult(config.getId(), changes.toList(), List.of());
   }
 
   private boolean sealsBackups(ClusterState state, ConfigSpec spec) {
@@ -218,7 +218,7 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
   }
 
   private Config latest(ClusterState state, String ref) throws Rejection {
-    var config = Lookup.object(state, kind, ref);
+    var config = ObjectLookup.object(state, kind, ref);
     if (config.getSuperseded()) {
       throw precondition(
           "%s is a former version of %s %s: use the name", ref, kind, config.getSpec().getName());
@@ -245,11 +245,11 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
   private void checkRoom(ClusterState state, int more, int bytesMore) throws Rejection {
     var present = state.objects(kind);
     var bytes = present.values().stream().mapToLong(Config::getSerializedSize).sum();
-    if (present.size() + more > Limits.CONFIGS
+    if (present.size() + more > StateLimits.CONFIGS
         || (bytesMore > 0 && bytes + bytesMore > BYTES_OF_ALL)) {
       throw exhausted(
           "the cluster has %d %ss of %d bytes, and may have %d of %d: remove some first",
-          present.size(), kind, bytes, Limits.CONFIGS, BYTES_OF_ALL);
+          present.size(), kind, bytes, StateLimits.CONFIGS, BYTES_OF_ALL);
     }
   }
 }

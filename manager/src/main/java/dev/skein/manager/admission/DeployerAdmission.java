@@ -3,9 +3,9 @@ package dev.skein.manager.admission;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.stack.state.Stacks;
@@ -36,7 +36,7 @@ final class DeployerAdmission {
     this.deployer = new DeployerRights(principal, state, state);
   }
 
-  Admitted admit(Admission admission, Mutation mutation) throws Rejection {
+  AdmissionResult admit(Admission admission, Mutation mutation) throws Rejection {
     var admitted = admission.admit(state, checked(mutation));
     if (admitted.changes().isEmpty()) {
       return admitted;
@@ -67,13 +67,15 @@ final class DeployerAdmission {
         yield mutation;
       }
       case Mutation.UpdateService(var request, var now) -> {
-        var id = Lookup.service(scope, request.getRef()).getId();
+        var id = ObjectLookup.service(scope, request.getRef()).getId();
         deployer.checkAsked(OfflineSpecCheck.tidied(request.getSpec()));
         yield new Mutation.UpdateService(request.toBuilder().setRef(id).build(), now);
       }
       case Mutation.RemoveService(var request) ->
           new Mutation.RemoveService(
-              request.toBuilder().setRef(Lookup.service(scope, request.getRef()).getId()).build());
+              request.toBuilder()
+                  .setRef(ObjectLookup.service(scope, request.getRef()).getId())
+                  .build());
       case Mutation.CreateObject(var request, _) -> {
         checkNew(kind(request.getObject().getObjectCase().getNumber()), request.getObject());
         yield mutation;
@@ -105,8 +107,8 @@ final class DeployerAdmission {
   private <M extends Message> String own(Kind<M> kind, String ref) throws Rejection {
     var found =
         kind.equals(Kinds.NETWORK)
-            ? kind.in(Kinds.NETWORK.wrap(Lookup.network(scope, ref)))
-            : Lookup.object(scope, kind, ref);
+            ? kind.in(Kinds.NETWORK.wrap(ObjectLookup.network(scope, ref)))
+            : ObjectLookup.object(scope, kind, ref);
     if (!scope.mayChangeStack(Stacks.owner(kind, found))) {
       throw Rejection.forbidden(
           "%s %s is not of your stacks: only an admin may change it", kind, ref);

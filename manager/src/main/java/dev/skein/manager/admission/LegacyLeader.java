@@ -3,7 +3,7 @@ package dev.skein.manager.admission;
 import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ContainerRules;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.UpdateServiceRequest;
@@ -33,10 +33,10 @@ public final class LegacyLeader {
   }
 
   private static boolean predatesLevels(ClusterState state, String leader) {
-    return Features.level(state.cluster()) == Feature.FEATURE_BASE_VALUE
+    return FeatureLevels.level(state.cluster()) == Feature.FEATURE_BASE_VALUE
         && state.nodes().values().stream()
             .filter(node -> node.getManagerStatus().getRaftId().equals(leader))
-            .anyMatch(node -> Features.level(node) == Feature.FEATURE_BASE_VALUE);
+            .anyMatch(node -> FeatureLevels.level(node) == Feature.FEATURE_BASE_VALUE);
   }
 
   private static Message withoutEmptySettings(Message request) {

@@ -1,6 +1,6 @@
 package dev.skein.manager.admission;
 
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
@@ -40,7 +40,7 @@ public record MutationExecutor(
   /// A committed mutation.
   ///
   /// @param index Raft index of the log entry
-  public record Done(long index, Admitted admitted) {
+  public record Done(long index, AdmissionResult admitted) {
     public Version version() {
       return Version.newBuilder().setIndex(index).build();
     }
@@ -76,7 +76,7 @@ public record MutationExecutor(
   }
 
   /// Validates a mutation against a state, and proposes nothing.
-  public Admitted dryRun(ClusterState state, Mutation mutation) throws Rejection {
+  public AdmissionResult dryRun(ClusterState state, Mutation mutation) throws Rejection {
     return admission.admit(state, Principals.CURRENT.get(), mutation);
   }
 

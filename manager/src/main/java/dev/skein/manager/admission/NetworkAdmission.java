@@ -5,15 +5,15 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Cidr;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
@@ -24,10 +24,10 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ChangeSets;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
+import dev.skein.state.UniqueClaims;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -57,7 +57,7 @@ final class NetworkAdmission implements KindRules<Network> {
   }
 
   @Override
-  public Admitted create(ClusterState state, Network asked, String id) throws Rejection {
+  public AdmissionResult create(ClusterState state, Network asked, String id) throws Rejection {
     var spec = asked.getSpec();
     check(spec);
     checkName(state, spec);
@@ -71,7 +71,7 @@ final class NetworkAdmission implements KindRules<Network> {
     network.getSpecBuilder().setDriver(Networks.OVERLAY).clearIpam();
     addSubnets(state, spec, network);
     var created = network.build();
-    return Admitted.of(id, ChangeSets.create(Kinds.NETWORK, created))
+    return AdmissionResult.of(id, ChangeSets.create(Kinds.NETWORK, created))
         .with(Stream.concat(warnings(spec).stream(), coveredNodes(state, created)).toList());
   }
 
@@ -119,8 +119,8 @@ final class NetworkAdmission implements KindRules<Network> {
   }
 
   @Override
-  public Admitted remove(ClusterState state, String ref) throws Rejection {
-    var network = Lookup.network(state, ref);
+  public AdmissionResult remove(ClusterState state, String ref) throws Rejection {
+    var network = ObjectLookup.network(state, ref);
     var id = network.getId();
     if (Networks.isLocal(id)) {
       throw precondition("%s is a pre-defined network and cannot be removed", id);
@@ -129,10 +129,11 @@ final class NetworkAdmission implements KindRules<Network> {
     if (user != null) {
       throw precondition("network %s is in use by %s", network.getSpec().getName(), user);
     }
-    return Admitted.of(
+    return AdmissionResult.of(
         id,
         id.equals(NetworkCatalog.INGRESS)
-            ? ChangeSets.update(Lookup.cluster(state).toBuilder().setIngressRemoved(true).build())
+            ? ChangeSets.update(
+                ObjectLookup.cluster(state).toBuilder().setIngressRemoved(true).build())
             : ChangeSets.update(Kinds.NETWORK, network.toBuilder().setPendingDelete(true).build()));
   }
 
@@ -205,7 +206,7 @@ final class NetworkAdmission implements KindRules<Network> {
   private static int vni(ClusterState state, String id) {
     for (var hash = id.hashCode(); ; hash++) {
       var vni = VNI_MIN + Math.floorMod(hash, VNI_COUNT);
-      if (!state.claims().containsKey(Claims.vni(vni))) {
+      if (!state.claims().containsKey(UniqueClaims.vni(vni))) {
         return vni;
       }
     }
@@ -224,7 +225,8 @@ final class NetworkAdmission implements KindRules<Network> {
       if (family.stream().map(Subnet::cidr).anyMatch(subnet.cidr()::overlaps)) {
         throw invalid("subnet %s overlaps another subnet of the network", config.getSubnet());
       }
-      if (!family.isEmpty() && Features.level(state.cluster()) < Feature.FEATURE_OPERATIONS_VALUE) {
+      if (!family.isEmpty()
+          && FeatureLevels.level(state.cluster()) < Feature.FEATURE_OPERATIONS_VALUE) {
         throw precondition(
             "subnet %s is one too many until all managers are updated", config.getSubnet());
       }

@@ -3,18 +3,18 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ExtensionFields;
 import dev.skein.manager.volume.admission.MountWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
-import dev.skein.manager.volume.plan.DrainPlanner;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.plan.DrainMovePlanner;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
@@ -41,8 +41,9 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
 
   private static final int WARNINGS_MAX = 10;
 
-  Admitted update(ClusterState state, UpdateNodeRequest request, Instant now) throws Rejection {
-    var node = Lookup.node(state, request.getRef());
+  AdmissionResult update(ClusterState state, UpdateNodeRequest request, Instant now)
+      throws Rejection {
+    var node = ObjectLookup.node(state, request.getRef());
     Mutation.requireVersion(
         request.hasVersion(), request.getVersion(), node.getSpecIndex(), node.getVersion());
     var spec =
@@ -55,14 +56,14 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
       checkDemotion(state, node);
     }
     var updated = updated(node, spec, now);
-    return Admitted.of(node.getId(), ChangeSets.update(updated))
+    return AdmissionResult.of(node.getId(), ChangeSets.update(updated))
         .with(drainWarnings(state, node, updated, now));
   }
 
   /// Names the replicas that a drain without moves stops until the node is active again.
   private static List<String> stoppedReplicas(ClusterState state, Node node, Instant now) {
     var warnings = new ArrayList<String>();
-    for (var group : DrainPlanner.groups(state, node, now)) {
+    for (var group : DrainMovePlanner.groups(state, node, now)) {
       if (!group.tasks().isEmpty()) {
         warnings.add(
             "the drain stops %s until node %s is active again, because the data in %s stays there; add --move-volumes to take the data to another node"
@@ -79,7 +80,7 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
   private static List<String> drainWarnings(ClusterState state, Node old, Node node, Instant now) {
     var warnings = new ArrayList<String>();
     if (node.hasDrainStartedAt() && !NodeStates.isDown(node)) {
-      warnings.addAll(DrainPlanner.warnings(state, node, WARNINGS_MAX));
+      warnings.addAll(DrainMovePlanner.warnings(state, node, WARNINGS_MAX));
       var begins = !old.hasDrainStartedAt() || old.getSpec().getMoveVolumes();
       if (begins && !node.getSpec().getMoveVolumes()) {
         warnings.addAll(stoppedReplicas(state, node, now));
@@ -91,9 +92,11 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
     if (!node.getSpec().getMoveVolumes()) {
       return warnings;
     }
-    for (var group : DrainPlanner.groups(state, node, now)) {
+    for (var group : DrainMovePlanner.groups(state, node, now)) {
       var obstacle =
-          warnings.size() < WARNINGS_MAX ? DrainPlanner.obstacle(state, node, group, now) : null;
+          warnings.size() < WARNINGS_MAX
+              ? DrainMovePlanner.obstacle(state, node, group, now)
+              : null;
       if (obstacle != null) {
         warnings.add(
             "volume %s can't move now, and its replicas stop at the drain's deadline: %s"
@@ -118,8 +121,8 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
     return updated.build();
   }
 
-  Admitted remove(ClusterState state, RemoveNodeRequest request) throws Rejection {
-    var node = Lookup.node(state, request.getRef());
+  AdmissionResult remove(ClusterState state, RemoveNodeRequest request) throws Rejection {
+    var node = ObjectLookup.node(state, request.getRef());
     // A node that never completed its promotion is removed like a worker.
     if (node.hasManagerStatus()) {
       throw precondition(
@@ -133,10 +136,11 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
           node.getId());
     }
     var removal = ChangeSets.remove(Kinds.NODE, node.getId(), node.getVersion());
-    var cluster = ClaimHolders.afterRemoval(state, node);
+    var cluster = VolumeClaimHolders.afterRemoval(state, node);
     return cluster == null
-        ? Admitted.of(node.getId(), removal)
-        : new Admitted(node.getId(), List.of(removal, ChangeSets.update(cluster)), List.of());
+        ? AdmissionResult.of(node.getId(), removal)
+        : new AdmissionResult(
+            node.getId(), List.of(removal, ChangeSets.update(cluster)), List.of());
   }
 
   static void check(NodeSpec spec) throws Rejection {

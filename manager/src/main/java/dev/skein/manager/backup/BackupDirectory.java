@@ -3,7 +3,7 @@ package dev.skein.manager.backup;
 import dev.skein.model.DurableFile;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.seal.Passphrase;
 import java.io.IOException;
 import java.nio.channels.Channels;
@@ -39,7 +39,8 @@ public final class BackupDirectory {
   /// Writes a backup with mode 0600 and reads it back. Only then does the file get its name.
   ///
   /// @throws IOException also if the directory is missing: its disk may not be mounted
-  public Path add(Backup backup, Passphrase passphrase, SecureRandom random) throws IOException {
+  public Path add(ClusterBackup backup, Passphrase passphrase, SecureRandom random)
+      throws IOException {
     if (!Files.isDirectory(directory)) {
       throw new IOException(directory + " is no directory: create or mount it on every manager");
     }
@@ -54,7 +55,7 @@ public final class BackupDirectory {
         var out = Files.newOutputStream(temporary)) {
       backup.write(out, passphrase, random);
       channel.force(true);
-      var _ = Backup.verify(Channels.newInputStream(channel), passphrase);
+      var _ = ClusterBackup.verify(Channels.newInputStream(channel), passphrase);
       DurableFile.rename(temporary, file);
     } finally {
       Files.deleteIfExists(temporary);

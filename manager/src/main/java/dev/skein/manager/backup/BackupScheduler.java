@@ -1,7 +1,7 @@
 package dev.skein.manager.backup;
 
 import dev.skein.manager.leader.LeaderThread;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
@@ -113,7 +113,7 @@ public final class BackupScheduler extends LeaderThread {
     for (var image : state.objects(Kinds.IMAGE).values()) {
       parts.add(List.of(image.getId(), image.getTagsList()));
     }
-    ClaimHolders.of(state).forEach(node -> parts.add(node.getVolumeClaimsList()));
+    VolumeClaimHolders.of(state).forEach(node -> parts.add(node.getVolumeClaimsList()));
     return parts;
   }
 

@@ -1,6 +1,6 @@
 package dev.skein.manager.backup;
 
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import java.io.IOException;
 
 /// Writes a state and its images to a repository. A manager's node implements this, because it has
@@ -22,6 +22,6 @@ public interface RepositoryWriter {
   /// Blocks until the backup is complete, and returns its snapshot's id.
   ///
   /// @param repository its name in the backup's state
-  String write(Backup backup, String repository, Kind kind)
+  String write(ClusterBackup backup, String repository, Kind kind)
       throws IOException, InterruptedException;
 }

@@ -2,10 +2,10 @@ package dev.skein.manager.backup;
 
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
@@ -19,9 +19,9 @@ import dev.skein.proto.v1.Restoration;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
-import dev.skein.state.Backup;
 import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.seal.UnlockKey;
@@ -47,10 +47,10 @@ public final class RestoredState {
   /// Returns the restored swarm's cluster object. It has new join tokens and a new unlock key,
   /// because those of the backup may have been revoked or lost since.
   public static Cluster cluster(
-      Backup backup, RestoreRequest request, Instant now, SecureRandom random) {
+      ClusterBackup backup, RestoreRequest request, Instant now, SecureRandom random) {
     var cluster =
         Objects.requireNonNull(backup.state().cluster()).toBuilder()
-            .setFeatureLevel(Features.PROGRAM)
+            .setFeatureLevel(FeatureLevels.PROGRAM)
             .clearUpgrade()
             .clearBackupStatus();
     if (request.getDropNodes()) {
@@ -90,14 +90,14 @@ public final class RestoredState {
   ///     and for a dropped one, because an empty volume would be backed up over their history.
   ///     After a restore from a repository, all replicas with volumes wait.
   /// @throws IOException if the state has no room for the new manager
-  public static ClusterState of(Backup backup, RestoreRequest request, Cluster cluster, Node self)
-      throws IOException {
+  public static ClusterState of(
+      ClusterBackup backup, RestoreRequest request, Cluster cluster, Node self) throws IOException {
     var restoration = cluster.getRestoration();
     var changes = ChangeSet.newBuilder().setProposedAt(restoration.getRestoredAt());
     var heir = self.toBuilder();
     var replacedIds = new HashSet<String>();
     var restored = cluster;
-    for (var node : ClaimHolders.of(backup.state())) {
+    for (var node : VolumeClaimHolders.of(backup.state())) {
       var isMember = backup.state().node(node.getId()) != null;
       var replaced = isMember && isReplaced(node, self);
       var awaited = List.<VolumeClaim>of();
@@ -106,7 +106,7 @@ public final class RestoredState {
       }
       if (!awaited.isEmpty()) {
         restored =
-            ClaimHolders.withRemoved(
+            VolumeClaimHolders.withRemoved(
                 restored, node.toBuilder().clearVolumeClaims().addAllVolumeClaims(awaited).build());
       }
       if (!isMember) {

@@ -11,8 +11,8 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupConfig;
 import dev.skein.proto.v1.BackupStatus;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.state.Backup;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Kinds;
@@ -119,12 +119,12 @@ record ScheduledBackup(
         }
         var directory = new BackupDirectory(Path.of(config.getDirectory()), cluster);
         var passphrase = Passphrase.existing(secret.getSpec().getData().toByteArray());
-        var file = directory.add(Backup.of(state, now), passphrase, random);
+        var file = directory.add(ClusterBackup.of(state, now), passphrase, random);
         succeeded(status, file.toString(), name, now);
         directory.prune(file, Defaults.backupsKept(cluster));
       } else {
         var kind = isDue(cluster, now) ? Kind.SCHEDULED : Kind.CHANGE;
-        var id = writer.write(Backup.of(state, now), config.getRepository(), kind);
+        var id = writer.write(ClusterBackup.of(state, now), config.getRepository(), kind);
         succeeded(status, "%s:%.8s".formatted(config.getRepository(), id), name, now);
       }
     } catch (IOException | UncheckedIOException | InvalidPathException | CronException e) {

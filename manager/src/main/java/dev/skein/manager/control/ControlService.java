@@ -8,9 +8,9 @@ import dev.skein.manager.capacity.stats.StatsView;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.EventFilter;
 import dev.skein.manager.query.EventLog;
-import dev.skein.manager.query.Listing;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.query.PagedListing;
 import dev.skein.manager.route.admission.CreateRouteAuthority;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.route.query.RouteProblems;
@@ -177,7 +177,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var scope = sight();
-          var service = Lookup.service(scope, request.getRef());
+          var service = ObjectLookup.service(scope, request.getRef());
           var now = clock.instant();
           return scope.redacted(
               service,
@@ -194,7 +194,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var scope = sight();
-          var service = Lookup.service(scope, request.getRef());
+          var service = ObjectLookup.service(scope, request.getRef());
           return scope.redacted(
               service, Convergence.of(scope.state(), service, request, clock.instant()));
         });
@@ -202,7 +202,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void list(ListRequest request, StreamObserver<ListResponse> observer) {
-    stream(observer, stream -> Listing.send(sight(), request, peers, stream::send));
+    stream(observer, stream -> PagedListing.send(sight(), request, peers, stream::send));
   }
 
   @Override
@@ -261,8 +261,8 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           var scope = sight();
           var view = new StatsView(scope, stats.fresh());
           return switch (request.getKind()) {
-            case OBJECT_KIND_NODE -> view.of(Lookup.node(scope.state(), request.getRef()));
-            case OBJECT_KIND_SERVICE -> view.of(Lookup.service(scope, request.getRef()));
+            case OBJECT_KIND_NODE -> view.of(ObjectLookup.node(scope.state(), request.getRef()));
+            case OBJECT_KIND_SERVICE -> view.of(ObjectLookup.service(scope, request.getRef()));
             case OBJECT_KIND_UNSPECIFIED -> view.ofCluster();
             default ->
                 throw Rejection.invalid(
@@ -390,7 +390,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var state = UnaryResponse.await(store.read());
-          var node = Lookup.node(state, request.getRef());
+          var node = ObjectLookup.node(state, request.getRef());
           if (!node.hasManagerStatus()) {
             throw Rejection.precondition(
                 "node %s is not a manager: promote it first", request.getRef());
@@ -408,7 +408,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         () -> {
           var done = mutations.commit(new Mutation.UpdateCluster(request, clock.instant()));
           return UpdateClusterResponse.newBuilder()
-              .setCluster(ObjectView.cluster(Lookup.cluster(store.state())))
+              .setCluster(ObjectView.cluster(ObjectLookup.cluster(store.state())))
               .setIndex(done.index())
               .build();
         });
@@ -535,7 +535,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var scope = sight();
-          if (!Lookup.cluster(scope.state()).hasRouteAuthority()) {
+          if (!ObjectLookup.cluster(scope.state()).hasRouteAuthority()) {
             if (!scope.seesValues()) {
               throw Rejection.notFound(
                   "the cluster has no authority for routes yet: the first route that needs it"
@@ -543,7 +543,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
             }
             var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
           }
-          var authority = Lookup.cluster(store.state()).getRouteAuthority();
+          var authority = ObjectLookup.cluster(store.state()).getRouteAuthority();
           return RouteRoot.newBuilder().setCertificate(authority.getCertificate()).build();
         });
   }

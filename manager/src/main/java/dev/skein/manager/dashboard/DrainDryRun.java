@@ -7,7 +7,7 @@ import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.allocate.AddressPlanner;
-import dev.skein.manager.plan.allocate.AllocatePlanner;
+import dev.skein.manager.plan.allocate.PortPlanner;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.WaitReasons;
@@ -19,8 +19,8 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.manager.volume.plan.DrainPlanner;
-import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.plan.DrainMovePlanner;
+import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.GoDuration;
@@ -66,7 +66,7 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
     var after = tasks.isEmpty() ? context.state : drained();
     var waits = new WaitReasons(after);
     var steps = new ArrayList<DrainPreview.Step>();
-    var targets = new VolumeTargets(context.state);
+    var targets = new MoveTargets(context.state);
     var moves = migrations(targets);
     if (moveVolumes) {
       volumeMoves(targets).forEach(moves::putIfAbsent);
@@ -93,11 +93,12 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
       }
     }
     steps.sort(
-        Comparator.comparingInt((DrainPreview.Step step) -> Conditions.rank(step.getCondition()))
+        Comparator.comparingInt(
+                (DrainPreview.Step step) -> ConditionCounts.rank(step.getCondition()))
             .thenComparing(DrainPreview.Step::getTask, ViewText::compare));
     var preview = DrainPreview.newBuilder().setTotal(steps.size());
     steps.stream().limit(STEPS_MAX).forEach(preview::addSteps);
-    DrainPlanner.warnings(context.state, node, NAMES_MAX)
+    DrainMovePlanner.warnings(context.state, node, NAMES_MAX)
         .forEach(each -> preview.addWarnings(each + "."));
     if (context.state.nodes().values().stream().noneMatch(this::isAlternative)) {
       preview.addWarnings("No other node takes tasks.");
@@ -114,9 +115,9 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
   }
 
   /// Returns the outcomes for the VMs that can migrate, by task id.
-  private Map<String, DrainPreview.Step.Builder> migrations(VolumeTargets targets) {
+  private Map<String, DrainPreview.Step.Builder> migrations(MoveTargets targets) {
     var moves = new HashMap<String, DrainPreview.Step.Builder>();
-    for (var task : DrainPlanner.vms(context.state, node)) {
+    for (var task : DrainMovePlanner.vms(context.state, node)) {
       if (MigrationRules.canMigrate(context.state, task)) {
         var group = Migrations.group(context.state, task);
         var targetId =
@@ -145,10 +146,10 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
   }
 
   /// Returns the outcomes for replicas with volumes, by task id.
-  private Map<String, DrainPreview.Step.Builder> volumeMoves(VolumeTargets targets) {
+  private Map<String, DrainPreview.Step.Builder> volumeMoves(MoveTargets targets) {
     var moves = new HashMap<String, DrainPreview.Step.Builder>();
-    for (var group : DrainPlanner.groups(context.state, node, context.now)) {
-      var obstacle = DrainPlanner.obstacle(context.state, node, group, context.now);
+    for (var group : DrainMovePlanner.groups(context.state, node, context.now)) {
+      var obstacle = DrainMovePlanner.obstacle(context.state, node, group, context.now);
       var target =
           obstacle == null
               ? targets.best(group, VolumeJobType.VOLUME_JOB_TYPE_MOVE, _ -> true)
@@ -195,7 +196,7 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
         new ControlCore(
             List.of(
                 new EvictPlanner(tasks),
-                new AllocatePlanner(),
+                new PortPlanner(),
                 new AddressPlanner(),
                 new SchedulePlanner()),
             context.state.apply(context.state.index() + 1, List.of(drain)).state());

@@ -7,8 +7,8 @@ import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.plan.schedule.Requirements;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
@@ -37,14 +37,14 @@ final class NodeViews {
   private static final int CERTIFICATE_PARTS = 10;
 
   private final ViewContext context;
-  private final Map<String, Conditions> tasks = new HashMap<>();
+  private final Map<String, ConditionCounts> tasks = new HashMap<>();
 
   NodeViews(ViewContext context) {
     this.context = context;
     for (var service : context.services().toList()) {
       for (var rated : context.standing(service).tasks) {
         tasks
-            .computeIfAbsent(rated.task().getNodeId(), _ -> new Conditions())
+            .computeIfAbsent(rated.task().getNodeId(), _ -> new ConditionCounts())
             .add(rated.condition());
       }
     }
@@ -76,7 +76,7 @@ final class NodeViews {
   }
 
   NodeView get(ViewQuery query, RecentEvents timeline) throws Rejection {
-    var node = Lookup.node(context.state, query.getRef());
+    var node = ObjectLookup.node(context.state, query.getRef());
     return NodeView.newBuilder()
         .setNode(row(node))
         .putAllLabels(node.getSpec().getLabelsMap())
@@ -107,7 +107,7 @@ final class NodeViews {
             .setAvailability(node.getSpec().getAvailability())
             .setAddress(node.getStatus().getAddr())
             .setVersion(node.getDescription().getEngine().getEngineVersion())
-            .setTasks(tasks.getOrDefault(node.getId(), new Conditions()).tally())
+            .setTasks(tasks.getOrDefault(node.getId(), new ConditionCounts()).tally())
             .setCapacity(ViewContext.load(resources.getNanoCpus(), resources.getMemoryBytes()));
     context.load(node).ifPresent(row::setLoad);
     return row.build();
@@ -123,7 +123,7 @@ final class NodeViews {
     if (!NodeStates.isReady(node)) {
       return "unknown";
     }
-    if (Requirements.isDrained(node)) {
+    if (NodeRequirements.isDrained(node)) {
       var left = context.state.tasksOfNode(node.getId()).stream();
       return left.anyMatch(task -> SlotHistory.mayStillRun(task, context.state))
           ? "draining"

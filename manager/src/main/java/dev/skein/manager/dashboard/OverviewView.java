@@ -3,15 +3,15 @@ package dev.skein.manager.dashboard;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
 import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.query.VolumeProblems;
-import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.RepositoryHealth;
+import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
@@ -37,7 +37,7 @@ final class OverviewView {
   /// A lost node or manager comes before the many services that suffer from it.
   private static final Comparator<Found> WORST_FIRST =
       Comparator.comparing((Found found) -> !found.isCause)
-          .thenComparingInt(found -> Conditions.rank(found.condition))
+          .thenComparingInt(found -> ConditionCounts.rank(found.condition))
           .thenComparing(Found::kind)
           .thenComparing(Found::name, ViewText::compare);
 
@@ -68,7 +68,7 @@ final class OverviewView {
   }
 
   private Overview.Builder answer() throws Rejection {
-    overview.setClusterName(Lookup.cluster(context.state).getSpec().getName());
+    overview.setClusterName(ObjectLookup.cluster(context.state).getSpec().getName());
     nodes();
     stacks();
     services();
@@ -87,7 +87,7 @@ final class OverviewView {
 
   private void nodes() {
     var views = new NodeViews(context);
-    var conditions = new Conditions();
+    var conditions = new ConditionCounts();
     var rows = new ArrayList<NodeRow>();
     var managers = 0;
     var reachable = 0;
@@ -113,7 +113,7 @@ final class OverviewView {
             .thenComparing(NodeRow::getName, ViewText::compare);
     if (rows.size() > NODES_MAX) {
       rows.sort(
-          Comparator.comparingInt((NodeRow row) -> Conditions.rank(row.getCondition()))
+          Comparator.comparingInt((NodeRow row) -> ConditionCounts.rank(row.getCondition()))
               .thenComparing(order));
     }
     overview
@@ -153,7 +153,7 @@ final class OverviewView {
 
   private void services() {
     var views = new ServiceViews(context);
-    var conditions = new Conditions();
+    var conditions = new ConditionCounts();
     var routes = new ArrayList<Route>();
     for (var service : context.services().toList()) {
       var standing = context.standing(service);
@@ -161,7 +161,7 @@ final class OverviewView {
       conditions.add(standing.condition);
       overview.setRunningTasks(overview.getRunningTasks() + standing.running());
       overview.setWantedTasks(overview.getWantedTasks() + standing.wanted);
-      if (Conditions.isBad(standing.condition)) {
+      if (ConditionCounts.isBad(standing.condition)) {
         problems.add(
             new Found(false, "service", name, standing.condition, () -> views.reason(standing)));
       }
@@ -188,7 +188,7 @@ final class OverviewView {
       }
     }
     var named = new HashSet<String>();
-    for (var volume : new BackupStates(context.state, context.now).bad()) {
+    for (var volume : new VolumeBackupStates(context.state, context.now).bad()) {
       for (var name : volume.services()) {
         if (context.scope.sees(context.state.serviceByName(name)) && named.add(name)) {
           Supplier<String> text = () -> words.backup(volume, context.scope.isAdmin());

@@ -40,7 +40,7 @@ record ResultPage<R>(List<R> rows, int total, Tally tally) {
     var search = LetterCase.lower(query.getSearch());
     var sort = query.getSort().replaceFirst("^-", "");
     var sign = query.getSort().startsWith("-") ? -1 : 1;
-    var conditions = new Conditions();
+    var conditions = new ConditionCounts();
     var found = new ArrayList<Ranked<R>>();
     for (var entry : entries.filter(each -> search.isEmpty() || matches(each, search)).toList()) {
       conditions.add(entry.condition);
@@ -66,7 +66,7 @@ record ResultPage<R>(List<R> rows, int total, Tally tally) {
 
   private static long rank(Entry<?> entry, String sort) {
     return switch (sort) {
-      case "condition" -> Conditions.rank(entry.condition);
+      case "condition" -> ConditionCounts.rank(entry.condition);
       case "cpu" -> -entry.load.get().map(Load::getNanoCpus).orElse(0L);
       case "memory" -> -entry.load.get().map(Load::getMemoryBytes).orElse(0L);
       case "updated" -> -Times.instant(entry.updated).toEpochMilli();

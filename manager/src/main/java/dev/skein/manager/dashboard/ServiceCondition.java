@@ -6,7 +6,7 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
@@ -21,7 +21,7 @@ import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -57,7 +57,7 @@ final class ServiceCondition {
   private final Collection<Task> all;
   private long running;
   private @Nullable Map<Slot, Task> ended;
-  private @Nullable ServiceRevisions revisions;
+  private @Nullable RequirementsCache revisions;
 
   record Rated(Task task, Condition condition) {}
 
@@ -66,7 +66,7 @@ final class ServiceCondition {
     this.service = service;
     this.all = context.state.tasksOfService(service.getId());
     var mode = Mode.of(service.getSpec());
-    var conditions = new Conditions();
+    var conditions = new ConditionCounts();
     var filled = new HashSet<Slot>();
     var runningOn = new HashSet<String>();
     var lastRunning = 0;
@@ -100,7 +100,7 @@ final class ServiceCondition {
     condition = judge(conditions, isOutdated);
   }
 
-  private Condition judge(Conditions of, boolean isOutdated) {
+  private Condition judge(ConditionCounts of, boolean isOutdated) {
     if (of.count(CONDITION_FAILING) + of.count(CONDITION_DEGRADED) > 0
         || UpdateStates.isPaused(service)) {
       var serving = of.count(CONDITION_HEALTHY) + of.count(CONDITION_DEGRADED);
@@ -133,13 +133,13 @@ final class ServiceCondition {
   }
 
   boolean isCurrent(Task task) {
-    return Revisions.isCurrent(service, task)
+    return SpecRevisions.isCurrent(service, task)
         || revisions().isUpToDate(task, context.state.node(task.getNodeId()));
   }
 
-  ServiceRevisions revisions() {
+  RequirementsCache revisions() {
     if (revisions == null) {
-      revisions = new ServiceRevisions(service);
+      revisions = new RequirementsCache(service);
     }
     return revisions;
   }

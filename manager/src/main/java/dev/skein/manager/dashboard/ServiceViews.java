@@ -2,7 +2,7 @@ package dev.skein.manager.dashboard;
 
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.rpc.Rejection;
@@ -43,7 +43,8 @@ record ServiceViews(ViewContext context) {
   private static final int ROUTES_MAX = 200;
 
   ServiceRows list(ViewQuery query) throws Rejection {
-    var node = query.getNode().isEmpty() ? "" : Lookup.node(context.state, query.getNode()).getId();
+    var node =
+        query.getNode().isEmpty() ? "" : ObjectLookup.node(context.state, query.getNode()).getId();
     var standings = context.services(query).map(context::standing);
     var page =
         ResultPage.of(
@@ -135,8 +136,10 @@ record ServiceViews(ViewContext context) {
     var explained = ServiceExplanation.withoutRefusals(context.state, service, context.now);
     var worst =
         standing.tasks.stream()
-            .filter(rated -> Conditions.isBad(rated.condition()) && !UpdateStates.isPaused(service))
-            .min(Comparator.comparingInt(rated -> Conditions.rank(rated.condition())))
+            .filter(
+                rated ->
+                    ConditionCounts.isBad(rated.condition()) && !UpdateStates.isPaused(service))
+            .min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition())))
             .map(ServiceCondition.Rated::task);
     var text = explained.getSentences(Math.min(1, explained.getSentencesCount() - 1));
     if (worst.isPresent()) {
@@ -154,7 +157,7 @@ record ServiceViews(ViewContext context) {
   }
 
   ServiceView get(ViewQuery query, RecentEvents timeline) throws Rejection {
-    var service = Lookup.service(context.scope, query.getRef());
+    var service = ObjectLookup.service(context.scope, query.getRef());
     var standing = context.standing(service);
     var spec = service.getSpec();
     var view =

@@ -76,7 +76,7 @@ record StackSummaries(ViewContext context) {
     var row =
         StackRow.newBuilder().setName(ViewText.shortened(name)).setRevision(latest.getNumber());
     var updated = latest.getCreatedAt();
-    var conditions = new Conditions();
+    var conditions = new ConditionCounts();
     for (var service : services) {
       var standing = context.standing(service);
       conditions.add(standing.condition);

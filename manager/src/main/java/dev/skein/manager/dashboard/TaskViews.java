@@ -1,7 +1,7 @@
 package dev.skein.manager.dashboard;
 
 import dev.skein.manager.plan.schedule.WaitReasons;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
@@ -25,7 +25,8 @@ record TaskViews(ViewContext context) {
           .thenComparing(Task::getCreatedAt, (a, b) -> Times.compare(b, a));
 
   TaskRows list(ViewQuery query) throws Rejection {
-    var node = query.getNode().isEmpty() ? "" : Lookup.node(context.state, query.getNode()).getId();
+    var node =
+        query.getNode().isEmpty() ? "" : ObjectLookup.node(context.state, query.getNode()).getId();
     var waits = new WaitReasons(context.state);
     var entries = new ArrayList<ResultPage.Entry<TaskRow>>();
     for (var service : context.services(query).toList()) {
@@ -127,7 +128,7 @@ record TaskViews(ViewContext context) {
     if (crashed == null
         || !task.getStatus().getErr().isEmpty()
         || context.isLost(task)
-        || !Conditions.isBad(standing.conditionOf(task))) {
+        || !ConditionCounts.isBad(standing.conditionOf(task))) {
       return "";
     }
     var error = JobRuns.isComplete(crashed) ? "exit code 0" : crashed.getStatus().getErr();

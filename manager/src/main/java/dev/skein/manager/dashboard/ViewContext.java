@@ -3,7 +3,7 @@ package dev.skein.manager.dashboard;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.NodeStates;
@@ -66,7 +66,7 @@ final class ViewContext {
     var named =
         query.getService().isEmpty()
             ? services()
-            : Stream.of(Lookup.service(scope, query.getService()));
+            : Stream.of(ObjectLookup.service(scope, query.getService()));
     return named.filter(each -> query.getStack().isEmpty() || stack(each).equals(query.getStack()));
   }
 

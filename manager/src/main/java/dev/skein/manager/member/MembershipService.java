@@ -1,7 +1,7 @@
 package dev.skein.manager.member;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.plan.cluster.FeaturePlanner;
+import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
@@ -64,7 +64,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
             UnaryResponse.await(roster.note(node.getId(), request.getProblem()));
             return JoinRaftResponse.getDefaultInstance();
           }
-          var older = FeaturePlanner.tooOld(state, request.getFeatureLevel());
+          var older = FeatureLevelPlanner.tooOld(state, request.getFeatureLevel());
           if (older != null) {
             UnaryResponse.await(roster.note(node.getId(), older));
             throw Status.FAILED_PRECONDITION.withDescription(older).asException();

@@ -12,12 +12,13 @@ public interface KindRules<M extends Message> {
   Kind<M> kind();
 
   /// Validates a new object. The result's first change must create the object.
-  Admitted create(ClusterState state, M asked, String id) throws Rejection;
+  AdmissionResult create(ClusterState state, M asked, String id) throws Rejection;
 
   /// Refuses, unless the kind's objects can be changed.
-  default Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
+  default AdmissionResult update(ClusterState state, Mutation.UpdateObject update)
+      throws Rejection {
     throw Rejection.invalid("a %s can't be changed: create another one", kind());
   }
 
-  Admitted remove(ClusterState state, String ref) throws Rejection;
+  AdmissionResult remove(ClusterState state, String ref) throws Rejection;
 }

@@ -20,7 +20,7 @@ import java.time.Instant;
 public sealed interface Mutation {
   /// A mutation that depends only on the state, and so implements its own rules.
   non-sealed interface WithRules extends Mutation {
-    Admitted decide(ClusterState state) throws Rejection;
+    AdmissionResult decide(ClusterState state) throws Rejection;
 
     /// The lowest role that may request the mutation.
     default UserRole role() {

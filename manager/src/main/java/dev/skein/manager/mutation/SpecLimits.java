@@ -2,7 +2,7 @@ package dev.skein.manager.mutation;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.time.Duration;
 import java.util.Map;
 
@@ -13,7 +13,7 @@ public final class SpecLimits {
 
   /// Maximum tasks that all services together may ask for. The rest of the state's capacity is for
   /// tasks that are being replaced, and for history.
-  public static final long TASKS_OF_ALL = Limits.TASKS / 4;
+  public static final long TASKS_OF_ALL = StateLimits.TASKS / 4;
 
   /// Maximum characters of a name; a service's name is a DNS label.
   public static final int NAME_CHARACTERS = 63;

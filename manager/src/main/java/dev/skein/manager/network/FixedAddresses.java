@@ -13,10 +13,10 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateOrder;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
+import dev.skein.state.UniqueClaims;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -51,8 +51,8 @@ public final class FixedAddresses {
     return null;
   }
 
-  /// Returns the [Claims] that are reserved for the services which name them. A service that a
-  /// deployment has yet to create counts too.
+  /// Returns the [UniqueClaims] that are reserved for the services which name them. A service that
+  /// a deployment has yet to create counts too.
   public static Set<String> reserved(ClusterState state) {
     var reserved = new HashSet<String>();
     state.services().values().forEach(each -> reserved.addAll(claims(state, each.getSpec())));
@@ -77,7 +77,7 @@ public final class FixedAddresses {
         .flatMap(
             network ->
                 Stream.ofNullable(in(network.getSubnetsList(), address))
-                    .map(whole -> Claims.in(network.getId(), whole)));
+                    .map(whole -> UniqueClaims.in(network.getId(), whole)));
   }
 
   /// Returns why the service can't have its addresses in one network, apart from clashes, or null.
@@ -138,7 +138,7 @@ public final class FixedAddresses {
   }
 
   private static ServiceSpec revision(Service service, Task task) {
-    var template = Revisions.template(service, task.getSpecVersion());
+    var template = SpecRevisions.template(service, task.getSpecVersion());
     return service.getSpec().toBuilder().setTaskTemplate(template).build();
   }
 }

@@ -12,9 +12,9 @@ import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.UniqueClaims;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -143,6 +143,6 @@ public final class NetworkCatalog {
 
   /// The ids of the services, tasks and nodes that hold addresses in a network, with repetitions.
   public static Collection<String> holders(ClusterState state, String networkId) {
-    return state.claims().valuesWithPrefix(Claims.in(networkId, ""));
+    return state.claims().valuesWithPrefix(UniqueClaims.in(networkId, ""));
   }
 }

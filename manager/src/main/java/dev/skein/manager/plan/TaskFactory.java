@@ -10,7 +10,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.IdSource;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 
 /// Creates new tasks. As thread-safe as its id source.
@@ -45,7 +45,8 @@ public final class TaskFactory {
   /// changes that, and it may have stopped for a reason.
   public Task.Builder successor(
       Service service, Task task, Slot slot, TaskState desired, Instant now) {
-    var version = Revisions.has(service, task) ? task.getSpecVersion() : service.getSpecVersion();
+    var version =
+        SpecRevisions.has(service, task) ? task.getSpecVersion() : service.getSpecVersion();
     return create(service, slot, version, desired, now)
         .setRestarts(task.getRestarts())
         .setRestartStreak(task.getRestartStreak());

@@ -3,8 +3,8 @@ package dev.skein.manager.query;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.UpdateStates;
-import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.RepositoryHealth;
+import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
@@ -53,7 +53,7 @@ public final class ClusterMetrics {
           Metrics.label(node.getSpec().getAvailability()));
     }
     images(metrics, state);
-    volumes(metrics, new BackupStates(state, now).all());
+    volumes(metrics, new VolumeBackupStates(state, now).all());
     for (var each : RepositoryHealth.all(state, now)) {
       metrics.gauge(
           "skein_repository_check_ok",
@@ -102,8 +102,8 @@ public final class ClusterMetrics {
     }
   }
 
-  private static void volumes(Metrics metrics, List<BackupStates.Status> volumes) {
-    var byService = new TreeMap<String, List<BackupStates.Status>>();
+  private static void volumes(Metrics metrics, List<VolumeBackupStates.Status> volumes) {
+    var byService = new TreeMap<String, List<VolumeBackupStates.Status>>();
     for (var volume : volumes) {
       for (var name : volume.services()) {
         byService.computeIfAbsent(name, _ -> new ArrayList<>()).add(volume);
@@ -111,7 +111,7 @@ public final class ClusterMetrics {
     }
     byService.forEach(
         (name, own) -> {
-          for (var health : BackupStates.Health.values()) {
+          for (var health : VolumeBackupStates.Health.values()) {
             metrics.gauge(
                 "skein_volume_backups",
                 "The volumes of the service's replicas, by the state of their backups.",

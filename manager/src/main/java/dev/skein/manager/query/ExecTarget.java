@@ -35,7 +35,7 @@ public final class ExecTarget {
 
   /// The only task of a one-off run.
   public static Task ofRun(ReadScope scope, String ref) throws Rejection {
-    var run = Lookup.service(scope, ref);
+    var run = ObjectLookup.service(scope, ref);
     return scope.state().tasksOfService(run.getId()).stream()
         .filter(_ -> run.hasOneOff())
         .findFirst()
@@ -51,13 +51,13 @@ public final class ExecTarget {
     var dot = ref.indexOf('.');
     if (dot < 0) {
       return state.tasks().valuesWithPrefix(ref).stream().anyMatch(scope::sees)
-          ? List.of(Lookup.task(scope, ref))
-          : state.tasksOfService(Lookup.service(scope, ref).getId());
+          ? List.of(ObjectLookup.task(scope, ref))
+          : state.tasksOfService(ObjectLookup.service(scope, ref).getId());
     }
-    var service = Lookup.service(scope, ref.substring(0, dot)).getId();
+    var service = ObjectLookup.service(scope, ref.substring(0, dot)).getId();
     var place = ref.substring(dot + 1);
     return place.matches("[0-9]{1,9}")
         ? state.tasksOfSlot(service, Integer.parseInt(place))
-        : state.tasksOfServiceOnNode(service, Lookup.node(state, place).getId());
+        : state.tasksOfServiceOnNode(service, ObjectLookup.node(state, place).getId());
   }
 }

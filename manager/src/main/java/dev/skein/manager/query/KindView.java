@@ -28,27 +28,31 @@ record KindView<M extends Message>(
       List.of(
           new KindView<>(
               Kinds.NODE,
-              (scope, ref) -> Lookup.node(scope.state(), ref),
+              (scope, ref) -> ObjectLookup.node(scope.state(), ref),
               (scope, filters) -> ObjectFilter.nodes(scope.state(), filters),
               ObjectView::node,
               EventMapper::node),
           new KindView<>(
               Kinds.SERVICE,
-              Lookup::service,
+              ObjectLookup::service,
               (scope, filters) -> ObjectFilter.services(scope.state(), filters),
               (_, service) -> ObjectView.service(service),
               EventMapper::service),
           new KindView<>(
-              Kinds.TASK, Lookup::task, ObjectFilter::tasks, ObjectView::task, EventMapper::task),
+              Kinds.TASK,
+              ObjectLookup::task,
+              ObjectFilter::tasks,
+              ObjectView::task,
+              EventMapper::task),
           new KindView<>(
               Kinds.NETWORK,
-              Lookup::network,
+              ObjectLookup::network,
               (scope, filters) -> ObjectFilter.networks(scope.state(), filters),
               (_, network) -> network,
               EventMapper::network),
           new KindView<>(
               Kinds.CLUSTER,
-              (scope, _) -> Lookup.cluster(scope.state()),
+              (scope, _) -> ObjectLookup.cluster(scope.state()),
               (scope, _) ->
                   new ObjectFilter.Choice<>(
                       scope.state().objects(Kinds.CLUSTER).values(), _ -> true),
@@ -98,7 +102,7 @@ record KindView<M extends Message>(
       Kind<M> kind, BiFunction<ObjectView, M, M> shown, Announcer<M> announcer) {
     return new KindView<>(
         kind,
-        (scope, ref) -> Lookup.object(scope, kind, ref),
+        (scope, ref) -> ObjectLookup.object(scope, kind, ref),
         (scope, filters) -> ObjectFilter.of(kind, scope.state(), filters),
         shown,
         announcer);

@@ -4,7 +4,7 @@ import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.model.Defaults;
@@ -131,16 +131,16 @@ final class ObjectFilter {
     var services = new HashSet<String>();
     for (var ref : filters.of("service")) {
       // An id also finds a service that is being removed: its tasks are still draining.
-      services.add(scope.sees(state.service(ref)) ? ref : Lookup.service(scope, ref).getId());
+      services.add(scope.sees(state.service(ref)) ? ref : ObjectLookup.service(scope, ref).getId());
     }
     var nodes = new HashSet<String>();
     for (var ref : filters.of("node")) {
-      nodes.add(Lookup.node(state, ref).getId());
+      nodes.add(ObjectLookup.node(state, ref).getId());
     }
     var desired = filters.choices("desired-state", STATES);
     var anyAge = filters.of("_up-to-date").isEmpty();
     var upToDate = filters.flag("_up-to-date", true);
-    var revisions = new HashMap<String, ServiceRevisions>();
+    var revisions = new HashMap<String, RequirementsCache>();
     Predicate<Task> chosen =
         task -> {
           var service = state.service(task.getServiceId());
@@ -158,7 +158,7 @@ final class ObjectFilter {
                   "runtime", Defaults.runtime(service.getSpec().getTaskTemplate()), String::equals)
               && (anyAge
                   || revisions
-                          .computeIfAbsent(service.getId(), id -> new ServiceRevisions(service))
+                          .computeIfAbsent(service.getId(), id -> new RequirementsCache(service))
                           .isUpToDate(task, state.node(task.getNodeId()))
                       == upToDate);
         };

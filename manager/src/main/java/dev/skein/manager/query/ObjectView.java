@@ -28,7 +28,7 @@ import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import dev.skein.state.ratis.PeerStatus;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -178,7 +178,7 @@ public final class ObjectView {
     if (service == null) {
       return TaskDetail.getDefaultInstance();
     }
-    var spec = Revisions.template(service, task.getSpecVersion());
+    var spec = SpecRevisions.template(service, task.getSpecVersion());
     var networks = state.objects(Kinds.NETWORK);
     return TaskDetail.newBuilder()
         .addAllNetworks(

@@ -1,8 +1,8 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
@@ -30,7 +30,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -142,7 +142,7 @@ final class DeploymentDryRun {
     var wanted = spec;
     if (!spec.equals(present.getSpec())) {
       ResourceSteps.createNetwork(trial, name, spec, present.getId());
-      wanted = Lookup.network(trial.state(), present.getId()).getSpec();
+      wanted = ObjectLookup.network(trial.state(), present.getId()).getSpec();
     }
     var paths =
         SpecDiff.between(present.getSpec(), wanted).stream().map(FieldChange::getPath).toList();
@@ -202,14 +202,14 @@ final class DeploymentDryRun {
   private void services() {
     var before = scratch.state();
     var replaced = new HashSet<String>();
-    var steps = new ArrayList<ServiceStep>();
+    var steps = new ArrayList<ServiceDeployStep>();
     for (var wanted : Stacks.deployed(definition, revision)) {
       var runtime = Defaults.runtime(wanted.getSpec().getTaskTemplate());
       if (RuntimeKind.named(runtime).isEmpty()) {
         problems.add("service " + wanted.getSpec().getName(), "unknown runtime '" + runtime + "'");
         continue;
       }
-      var step = new ServiceStep(before, stack, wanted, replaced::contains, scratch.now());
+      var step = new ServiceDeployStep(before, stack, wanted, replaced::contains, scratch.now());
       if (step.replacesTasks()) {
         replaced.add(step.spec().getName());
       }
@@ -228,14 +228,15 @@ final class DeploymentDryRun {
       warn("service " + step.spec().getName(), step.keptBinds());
       var running = step.running();
       if (running != null
-          && step.action() == ServiceStep.Action.NONE
+          && step.action() == ServiceDeployStep.Action.NONE
           && running.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_CANARY) {
         answer.addWarnings(
             "service %1$s: only its canaries are up to date; go on with \"skein service promote %1$s\""
                 .formatted(step.spec().getName()));
       }
-      isHealthy &= step.action() == ServiceStep.Action.NONE;
-      if (step.action() != ServiceStep.Action.NONE && step.action() != ServiceStep.Action.WATCH) {
+      isHealthy &= step.action() == ServiceDeployStep.Action.NONE;
+      if (step.action() != ServiceDeployStep.Action.NONE
+          && step.action() != ServiceDeployStep.Action.WATCH) {
         problems.check("service " + step.spec().getName(), () -> service(before, step));
       }
     }
@@ -243,7 +244,7 @@ final class DeploymentDryRun {
 
   /// Frees the ports and routes that the service gives up during the deployment, since they may
   /// move to other services.
-  private void makeWay(ServiceStep step) throws Rejection {
+  private void makeWay(ServiceDeployStep step) throws Rejection {
     var running = step.running();
     if (running == null) {
       return;
@@ -254,9 +255,9 @@ final class DeploymentDryRun {
           "its name differs from %s only in case: remove that service first",
           running.getSpec().getName());
     }
-    if (step.action() == ServiceStep.Action.RECREATE) {
+    if (step.action() == ServiceDeployStep.Action.RECREATE) {
       ResourceSteps.removeService(scratch, name, step.spec().getName());
-    } else if (step.action() == ServiceStep.Action.UPDATE) {
+    } else if (step.action() == ServiceDeployStep.Action.UPDATE) {
       var routeless = LabelRoutes.without(running.getSpec(), running.getSpec().getRoutesList());
       var portless = running.toBuilder().setSpec(routeless);
       portless.getEndpointBuilder().clearPorts();
@@ -265,7 +266,7 @@ final class DeploymentDryRun {
     }
   }
 
-  private void service(ClusterState before, ServiceStep step) throws Rejection {
+  private void service(ClusterState before, ServiceDeployStep step) throws Rejection {
     var serviceName = step.spec().getName();
     var subject = "service " + serviceName;
     warn(subject, step.apply(scratch, ids.apply(subject)));
@@ -274,7 +275,7 @@ final class DeploymentDryRun {
       answer.addChanges(change(Kinds.SERVICE, serviceName, StackAction.STACK_ACTION_CREATE));
       return;
     }
-    var isNew = step.action() == ServiceStep.Action.RECREATE;
+    var isNew = step.action() == ServiceDeployStep.Action.RECREATE;
     if (isNew) {
       warn(subject, List.of("its mode or runtime changes, so it is removed and created again"));
     }
@@ -298,9 +299,9 @@ final class DeploymentDryRun {
     var after = Objects.requireNonNull(scratch.state().serviceByName(running.getSpec().getName()));
     var spec = RoutePorts.assigned(running.getSpec(), after.getSpec());
     var revisions =
-        new ServiceRevisions(
+        new RequirementsCache(
             running.toBuilder()
-                .addRevisions(Revisions.current(running))
+                .addRevisions(SpecRevisions.current(running))
                 .setSpec(spec)
                 .setSpecVersion(running.getSpecVersion() + 1)
                 .build());

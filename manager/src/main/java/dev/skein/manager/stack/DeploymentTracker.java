@@ -47,12 +47,12 @@ final class DeploymentTracker {
   /// The services to deploy, each after those that it depends on.
   private final Map<String, Member> members = new LinkedHashMap<>();
 
-  private final List<ServiceStep> due = new ArrayList<>();
+  private final List<ServiceDeployStep> due = new ArrayList<>();
   private final Set<String> inTheWay = new TreeSet<>();
 
   /// @param health null until the service has its new spec
   private record Member(
-      StackService wanted, StackServiceStatus.Builder status, @Nullable ServiceHealth health) {}
+      StackService wanted, StackServiceStatus.Builder status, @Nullable DependencyHealth health) {}
 
   /// @param taskId empty if no task's log explains it
   record Failure(String message, String taskId) {}
@@ -65,7 +65,7 @@ final class DeploymentTracker {
     for (var wanted : Stacks.deployed(Stacks.definition(state, revision), revision)) {
       var name = wanted.getSpec().getName();
       var service = state.serviceByName(name);
-      if (service != null && ServiceStep.isTaken(stack, service)) {
+      if (service != null && ServiceDeployStep.isTaken(stack, service)) {
         members.put(name, taken(wanted, service));
       }
     }
@@ -78,7 +78,7 @@ final class DeploymentTracker {
   }
 
   private Member taken(StackService wanted, Service service) {
-    var health = new ServiceHealth(state, service, now);
+    var health = new DependencyHealth(state, service, now);
     var status = health.status();
     if (health.wasRolledBack()) {
       status
@@ -111,12 +111,12 @@ final class DeploymentTracker {
       var message = "waits for %s to stop".formatted(former.getFirst().getSpec().getName());
       return new Member(wanted, waiting.setMessage(message), null);
     }
-    var step = new ServiceStep(state, stack, wanted, this::wasReplaced, now);
-    if (service == null || step.action() != ServiceStep.Action.NONE) {
+    var step = new ServiceDeployStep(state, stack, wanted, this::wasReplaced, now);
+    if (service == null || step.action() != ServiceDeployStep.Action.NONE) {
       due.add(step);
       return new Member(wanted, waiting, null);
     }
-    var health = new ServiceHealth(state, service, now);
+    var health = new DependencyHealth(state, service, now);
     return new Member(wanted, health.status().setState(STACK_SERVICE_STATE_DONE), health);
   }
 
@@ -131,13 +131,13 @@ final class DeploymentTracker {
   private boolean wasReplaced(String name) {
     var service = state.serviceByName(name);
     return service != null
-        && ServiceStep.isTaken(stack, service)
+        && ServiceDeployStep.isTaken(stack, service)
         && service.getDeployment().getReplaced();
   }
 
   private boolean holds(Dependency dependency) {
     var member = members.get(dependency.getService());
-    ServiceHealth health;
+    DependencyHealth health;
     StackServiceState stands;
     if (member != null) {
       health = member.health();
@@ -145,14 +145,14 @@ final class DeploymentTracker {
     } else {
       // A service that this deployment leaves alone counts as it is.
       var service = state.serviceByName(dependency.getService());
-      health = service == null ? null : new ServiceHealth(state, service, now);
+      health = service == null ? null : new DependencyHealth(state, service, now);
       stands = health == null ? STACK_SERVICE_STATE_FAILED : health.state();
     }
     return holds(dependency, health, stands);
   }
 
   static boolean holds(
-      Dependency dependency, @Nullable ServiceHealth health, StackServiceState stands) {
+      Dependency dependency, @Nullable DependencyHealth health, StackServiceState stands) {
     if (stands == STACK_SERVICE_STATE_FAILED || health == null) {
       return stands == STACK_SERVICE_STATE_FAILED && dependency.getOptional();
     }
@@ -219,7 +219,7 @@ final class DeploymentTracker {
   }
 
   /// The steps whose dependencies hold.
-  List<ServiceStep> due() {
+  List<ServiceDeployStep> due() {
     return due;
   }
 

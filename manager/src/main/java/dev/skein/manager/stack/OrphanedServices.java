@@ -2,7 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.NodePaths;
 import dev.skein.model.TaskStates;
@@ -97,7 +97,7 @@ final class OrphanedServices {
     var service = state.serviceByName(pruned);
     var mounted = remaining.stream().flatMap(spec -> sources(spec, false).stream()).toList();
     var warnings = new ArrayList<String>();
-    for (var node : ClaimHolders.of(state)) {
+    for (var node : VolumeClaimHolders.of(state)) {
       for (var claim : node.getVolumeClaimsList()) {
         if (service != null
             && claim.getService().equals(pruned)
@@ -120,7 +120,8 @@ final class OrphanedServices {
     if (state.byName(Kinds.STACK, stack) != null) {
       return warnings;
     }
-    var claims = ClaimHolders.of(state).stream().flatMap(it -> it.getVolumeClaimsList().stream());
+    var claims =
+        VolumeClaimHolders.of(state).stream().flatMap(it -> it.getVolumeClaimsList().stream());
     var foreign = claims.filter(claim -> !claim.getService().startsWith(stack + "_")).toList();
     for (var spec : wanted) {
       var key = spec.getName().replaceFirst("^" + Pattern.quote(stack), "");

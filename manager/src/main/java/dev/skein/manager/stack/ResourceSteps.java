@@ -4,7 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.stack.state.Stacks;
@@ -184,7 +184,7 @@ final class ResourceSteps {
       throws Rejection {
     var name = file.getSpec().getName();
     if (kind.equals(Kinds.SECRET)
-        && Lookup.cluster(state).getSpec().getBackup().getSecret().equalsIgnoreCase(name)) {
+        && ObjectLookup.cluster(state).getSpec().getBackup().getSecret().equalsIgnoreCase(name)) {
       throw invalid("secret %s is in use by the scheduled backups", name);
     }
     for (var service : state.services().values()) {

@@ -28,7 +28,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -73,7 +73,8 @@ public final class StackAdmission {
       for (var change : changes) {
         bytes += change.getSerializedSize() + Long.BYTES;
         if (count > 0
-            && (bytes > Limits.BYTES_PER_SET - 1_024 || count == Limits.CHANGES_PER_SET)) {
+            && (bytes > StateLimits.BYTES_PER_SET - 1_024
+                || count == StateLimits.CHANGES_PER_SET)) {
           break;
         }
         count++;
@@ -87,10 +88,10 @@ public final class StackAdmission {
       checkAsked(new DeployerRights(principal, state, state), request);
     }
     var name = request.getName();
-    var stack = StackHistories.withCompleted(state, withAuths(storedOrNew(state, name), request));
+    var stack = StackRevisions.withCompleted(state, withAuths(storedOrNew(state, name), request));
     var problems = new StackErrors();
     var timeout =
-        request.hasTimeout() ? Times.duration(request.getTimeout()) : StackHistories.TIMEOUT;
+        request.hasTimeout() ? Times.duration(request.getTimeout()) : StackRevisions.TIMEOUT;
     if (!timeout.isPositive() || timeout.compareTo(TIMEOUT_MAX) > 0) {
       problems.add("stack " + name, "the timeout must be more than 0 and at most 24h");
     }
@@ -110,7 +111,7 @@ public final class StackAdmission {
             .setRollbackOnFailure(request.getRollbackOnFailure())
             .setPrune(request.getPrune())
             .addAllRemovals(draft.removals());
-    var next = StackHistories.begun(stack, revision, now);
+    var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
     dryRun.answer().addAllWarnings(draft.warnings());
     dryRun.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
@@ -130,10 +131,10 @@ public final class StackAdmission {
               .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED)
               .setDefinitionId(running.getId())
               .setMessage("the stack as another client had deployed it");
-      stack = StackHistories.begun(stack, found, now);
+      stack = StackRevisions.begun(stack, found, now);
     }
     revision.setMessage(summary(dryRun.answer().getChangesList()));
-    return decided(state, StackHistories.begun(stack, revision, now), dryRun, changes);
+    return decided(state, StackRevisions.begun(stack, revision, now), dryRun, changes);
   }
 
   /// Refuses before any other error can tell of another stack.
@@ -174,17 +175,17 @@ public final class StackAdmission {
 
   public Decision rollback(ClusterState state, RollbackStackRequest request) throws Rejection {
     requireSeen(request.getName());
-    var stack = StackHistories.withCompleted(state, StackViews.stack(state, request.getName()));
+    var stack = StackRevisions.withCompleted(state, StackViews.stack(state, request.getName()));
     var target =
         request.getRevision() == 0
-            ? StackHistories.earlierGood(stack)
+            ? StackRevisions.earlierGood(stack)
             : StackViews.revision(stack, request.getRevision());
     if (target == null) {
       throw Rejection.precondition(
           "stack %s has no earlier successful revision to roll back to", request.getName());
     }
-    var revision = signed(StackHistories.restoring(state, stack, target));
-    var next = StackHistories.begun(stack, revision, now);
+    var revision = signed(StackRevisions.restoring(state, stack, target));
+    var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, List.of(), next, List.of(), new StackErrors());
     return isCurrent(state, stack, Stacks.definition(state, target), revision, dryRun)
         ? unchanged(stack, dryRun)
@@ -200,7 +201,7 @@ public final class StackAdmission {
     var trial = new TrialState(state, now);
     var stack = state.byName(Kinds.STACK, name);
     if (stack != null && stack.getSpec().getName().equals(name)) {
-      trial.apply(StackHistories.removal(stack));
+      trial.apply(StackRevisions.removal(stack));
     }
     for (var service : state.services().values()) {
       ResourceSteps.removeService(trial, name, service.getSpec().getName());

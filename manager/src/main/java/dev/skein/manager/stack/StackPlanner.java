@@ -77,7 +77,7 @@ public final class StackPlanner implements Planner {
       } catch (Rejection refused) {
         trial = new TrialState(state, now);
         var failure = new DeploymentTracker.Failure(refused.getMessage(), "");
-        after = StackHistories.failed(state, stack, failure, List.of(), now);
+        after = StackRevisions.failed(state, stack, failure, List.of(), now);
       }
       if (!trial.changes().isEmpty() || !after.equals(stack)) {
         changes.add(ChangeSets.update(Kinds.STACK, after));
@@ -170,12 +170,12 @@ public final class StackPlanner implements Planner {
           if (!isIdle()) {
             return stack;
           }
-          var prepared = StackHistories.withLatest(stack, revision.toBuilder().setPrepared(true));
+          var prepared = StackRevisions.withLatest(stack, revision.toBuilder().setPrepared(true));
           return new Step(trial, prepared).take();
         }
         if (deployment.allAre(STACK_SERVICE_STATE_DONE)) {
           prune();
-          return isIdle() ? StackHistories.deployed(stack, deployment.statuses()) : stack;
+          return isIdle() ? StackRevisions.deployed(stack, deployment.statuses()) : stack;
         }
         failure = deployment.failure();
         if (failure == null && !changesAt.isAfter(now)) {
@@ -189,7 +189,7 @@ public final class StackPlanner implements Planner {
       } catch (Rejection refused) {
         failure = new DeploymentTracker.Failure(subject + refused.getMessage(), "");
       }
-      return StackHistories.failed(state, stack, failure, deployment.statuses(), now);
+      return StackRevisions.failed(state, stack, failure, deployment.statuses(), now);
     }
 
     /// The state may have changed since the request was admitted, and nobody has admitted the
@@ -229,13 +229,13 @@ public final class StackPlanner implements Planner {
           ResourceSteps.removeService(trial, name, former);
         }
       }
-      var blocked = new ArrayList<ServiceStep>();
+      var blocked = new ArrayList<ServiceDeployStep>();
       for (var step : deployment.due()) {
         if (trial.bytes() > STEP_BYTES) {
           return;
         }
         subject = step.spec().getName() + ": ";
-        if (step.action() == ServiceStep.Action.RECREATE) {
+        if (step.action() == ServiceDeployStep.Action.RECREATE) {
           ResourceSteps.removeService(trial, name, step.spec().getName());
         } else if (portHolder(step) != null) {
           blocked.add(step);
@@ -262,7 +262,7 @@ public final class StackPlanner implements Planner {
     }
 
     /// Another service of the stack that has yet to give up a port or a route that the step needs.
-    private @Nullable Service portHolder(ServiceStep step) {
+    private @Nullable Service portHolder(ServiceDeployStep step) {
       if (step.spec().getEndpointSpec().getPortsCount() + step.spec().getRoutesCount() == 0) {
         return null;
       }
@@ -279,7 +279,7 @@ public final class StackPlanner implements Planner {
       return null;
     }
 
-    private List<Route> routesInTheWay(Service holder, ServiceStep step) {
+    private List<Route> routesInTheWay(Service holder, ServiceDeployStep step) {
       var wanted = step.spec();
       var addresses = wanted.getRoutesList().stream().map(Routes::address).toList();
       var all = wanted.getEndpointSpec().getPortsList().stream().anyMatch(this::isOfRoutes);
@@ -297,7 +297,7 @@ public final class StackPlanner implements Planner {
     }
 
     /// Services may share a host port, but the tasks of one that is to go would stay in the way.
-    private boolean needs(ServiceStep step, PortConfig taken, Service holder) {
+    private boolean needs(ServiceDeployStep step, PortConfig taken, Service holder) {
       if (step.spec().getRoutesCount() > 0 && isOfRoutes(taken)) {
         return true;
       }
@@ -309,11 +309,11 @@ public final class StackPlanner implements Planner {
               port ->
                   !ServicePorts.isHostMode(port)
                       || !ServicePorts.isHostMode(taken)
-                      || (isRemoval(holder) && step.action() != ServiceStep.Action.WATCH));
+                      || (isRemoval(holder) && step.action() != ServiceDeployStep.Action.WATCH));
     }
 
     /// The holder would give the ports up only after the step, which waits for them.
-    private void takePorts(Service holder, ServiceStep step) throws Rejection {
+    private void takePorts(Service holder, ServiceDeployStep step) throws Rejection {
       subject = holder.getSpec().getName() + ": ";
       if (isRemoval(holder)) {
         ResourceSteps.removeService(trial, name, holder.getSpec().getName());

@@ -2,7 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.MutationExecutor;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
@@ -67,7 +67,7 @@ public record StackRequests(
       }
       Mutation.ForDeployers change =
           state ->
-              new Admitted(
+              new AdmissionResult(
                   request.getStack(),
                   new StopStartSteps(ReadScope.of(principal, state), request, now).changes(),
                   List.of());
@@ -90,7 +90,7 @@ public record StackRequests(
     var principal = deployer();
     Mutation.ForDeployers change =
         state ->
-            new Admitted(
+            new AdmissionResult(
                 request.getId(),
                 StackRuns.renewal(ReadScope.of(principal, state), request, clock.instant()),
                 List.of());
@@ -158,8 +158,8 @@ public record StackRequests(
     }
 
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
-      return new Admitted(name, on(state).nextSet(), List.of());
+    public AdmissionResult decide(ClusterState state) throws Rejection {
+      return new AdmissionResult(name, on(state).nextSet(), List.of());
     }
   }
 }

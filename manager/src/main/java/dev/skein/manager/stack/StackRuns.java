@@ -2,20 +2,20 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ExecTarget;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodePaths;
 import dev.skein.model.NodeStates;
 import dev.skein.model.RuntimeKind;
@@ -66,7 +66,7 @@ final class StackRuns {
 
   /// New versions of secrets and configs get no name, so they reach no other service and go with
   /// the run.
-  static Admitted create(
+  static AdmissionResult create(
       ClusterState state, Principal principal, CreateRunRequest request, IdSource ids, Instant now)
       throws Rejection {
     var name = request.getService();
@@ -93,7 +93,7 @@ final class StackRuns {
           project.getName(), name);
     }
     var id = ids.next();
-    var host = ServiceStep.registry(spec);
+    var host = ServiceDeployStep.registry(spec);
     var logins = new HashMap<>(stack.getRegistryAuthsMap());
     logins.putAll(deployed == null ? Map.of() : deployed.getRegistryAuthsMap());
     logins.putAll(project.getRegistryAuthsMap());
@@ -108,7 +108,7 @@ final class StackRuns {
         new TaskFactory(ids)
             .create(run.build(), Slot.numbered(id, 1), 1, TaskState.TASK_STATE_READY, now);
     trial.apply(List.of(ChangeSets.create(run.build()), ChangeSets.create(task.build())));
-    return new Admitted(id, trial.changes(), admitted.warnings());
+    return new AdmissionResult(id, trial.changes(), admitted.warnings());
   }
 
   /// The service as a deployment would define it, with the networks and files that it needs.
@@ -130,7 +130,7 @@ final class StackRuns {
             .map(each -> DefinitionMapper.withExternalFiles(trial.state(), each))
             .findFirst()
             .orElseThrow();
-    ServiceStep.requireExternals(trial.state(), spec);
+    ServiceDeployStep.requireExternals(trial.state(), spec);
     return spec;
   }
 
@@ -186,7 +186,7 @@ final class StackRuns {
             ? deployed.getStoppedSlots(0)
             : 1;
     var claims =
-        ClaimHolders.of(state).stream()
+        VolumeClaimHolders.of(state).stream()
             .flatMap(
                 node ->
                     node.getVolumeClaimsList().stream()
@@ -211,13 +211,13 @@ final class StackRuns {
                 .sorted(Comparator.comparingInt(Task::getSlot))
                 .map(Task::getNodeId);
     var home = Stream.concat(places, claims).findFirst();
-    var holder = home.map(id -> ClaimHolders.find(state, id)).orElse(null);
+    var holder = home.map(id -> VolumeClaimHolders.find(state, id)).orElse(null);
     if (holder != null) {
       requireUsable(state, holder, spec.getName());
     }
     var older =
         state.nodes().values().stream()
-            .filter(node -> Features.level(node) < Feature.FEATURE_PROJECTS_VALUE)
+            .filter(node -> FeatureLevels.level(node) < Feature.FEATURE_PROJECTS_VALUE)
             .map(node -> "node.id!=" + node.getId());
     return Stream.concat(home.stream().map(id -> "node.id==" + id), older).toList();
   }
@@ -238,7 +238,7 @@ final class StackRuns {
       throw Rejection.precondition(
           "%s, but takes no new tasks: run \"skein node update --availability active %s\"",
           has, name);
-    } else if (Features.level(holder) < Feature.FEATURE_PROJECTS_VALUE) {
+    } else if (FeatureLevels.level(holder) < Feature.FEATURE_PROJECTS_VALUE) {
       throw Rejection.invalid("%s, but is too old for this command: update skein there", has);
     }
   }
@@ -252,7 +252,7 @@ final class StackRuns {
   static List<Change> renewal(ReadScope scope, RenewRunRequest request, Instant now)
       throws Rejection {
     var task = ExecTarget.ofRun(scope, request.getId());
-    var run = Lookup.service(scope, request.getId()).toBuilder();
+    var run = ObjectLookup.service(scope, request.getId()).toBuilder();
     var starts = request.getStart() && task.getDesiredState() == TaskState.TASK_STATE_READY;
     var left = now.until(Times.instant(run.getOneOff().getExpiresAt()));
     if (!starts && left.compareTo(LEASE.minus(LEASE.dividedBy(3))) > 0) {
@@ -266,7 +266,7 @@ final class StackRuns {
   }
 
   static RunStatus.Builder status(ReadScope scope, String id) throws Rejection {
-    var run = Lookup.service(scope, id);
+    var run = ObjectLookup.service(scope, id);
     var task =
         scope.redacted(new WaitReasons(scope.state()).explained(ExecTarget.ofRun(scope, id)));
     var status = task.getStatus().toBuilder();

@@ -1,7 +1,7 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.Canary;
 import dev.skein.manager.service.state.JobRuns;
@@ -24,7 +24,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -54,7 +54,7 @@ final class StopStartSteps {
       chosen.putAll(Stacks.members(state, Kinds.SERVICE, name));
     }
     for (var ref : request.getServicesList()) {
-      var service = Lookup.service(scope, ref);
+      var service = ObjectLookup.service(scope, ref);
       if (service.hasOneOff()) {
         throw Rejection.precondition("service %s is a one-off run: it can only be removed", ref);
       }
@@ -128,7 +128,7 @@ final class StopStartSteps {
       tasks(service)
           .filter(task -> ServiceStates.hasCompleted(service, task))
           .filter(task -> Times.instant(task.getCreatedAt()).isBefore(now))
-          .limit(Limits.CHANGES_PER_SET - 1)
+          .limit(StateLimits.CHANGES_PER_SET - 1)
           .forEach(
               task -> changes.add(ChangeSets.desire(task.getId(), TaskState.TASK_STATE_SHUTDOWN)));
       if (ServiceStates.isSkipped(service)) {
@@ -136,7 +136,7 @@ final class StopStartSteps {
       }
     }
     if (!service.getStopped()) {
-      var health = new ServiceHealth(state, service, now);
+      var health = new DependencyHealth(state, service, now);
       return health.state() == StackServiceState.STACK_SERVICE_STATE_VERIFYING
           ? waiting(name, "the end of its monitoring period")
           : health.status().build();
@@ -165,7 +165,7 @@ final class StopStartSteps {
     if (other == null || other.getStopped()) {
       return other == null;
     }
-    var health = new ServiceHealth(state, other, now);
+    var health = new DependencyHealth(state, other, now);
     return DeploymentTracker.holds(dependency, health, health.state());
   }
 

@@ -4,7 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Change;
@@ -53,7 +53,7 @@ final class TrialState {
   }
 
   /// Validates a mutation as if a user had asked for it, without applying it.
-  Admitted check(Mutation mutation) throws Rejection {
+  AdmissionResult check(Mutation mutation) throws Rejection {
     return ADMISSION.admit(state, mutation);
   }
 

@@ -5,7 +5,8 @@
 /// 2. `DeploymentDryRun` takes all steps on a copy of the state through the real admission, which
 ///    yields the errors and the changes. The definition and the versions are committed first, and
 ///    the `Stack` with its new revision last.
-/// 3. `StackPlanner` takes the same steps (`ResourceSteps`, `ServiceStep`) as `DeploymentTracker`
+/// 3. `StackPlanner` takes the same steps (`ResourceSteps`, `ServiceDeployStep`) as
+/// `DeploymentTracker`
 ///    finds them due. A service's `DeploymentMark` records its step in the same change, so a new
 ///    leader needs nothing else. Each step also writes the stack, so the step conflicts with a
 ///    user's newer request.

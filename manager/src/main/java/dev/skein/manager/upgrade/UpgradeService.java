@@ -49,7 +49,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Serves upgrades on the leader. While an upgrade runs, a virtual thread stores the decisions of
-/// [UpgradePlanner] and repeats the nodes' orders. Thread-safe.
+/// [UpgradeSteps] and repeats the nodes' orders. Thread-safe.
 public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implements LeaderRoutine {
   private static final Logger LOG = LoggerFactory.getLogger(UpgradeService.class);
   private static final Duration ROUND = Duration.ofMillis(400);
@@ -63,7 +63,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
   private final Supplier<List<PeerStatus>> peers;
   private final ControlService.LeaderTransfer succession;
   private final NodeSender sessions;
-  private final PackageFile upload;
+  private final UpgradePackage upload;
   private final Map<String, UpgradeReport> reports = new ConcurrentHashMap<>();
   private boolean leading;
   private @Nullable Thread driver;
@@ -81,7 +81,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     this.peers = peers;
     this.succession = succession;
     this.sessions = sessions;
-    upload = new PackageFile(config.raft().directory().resolveSibling("upload"));
+    upload = new UpgradePackage(config.raft().directory().resolveSibling("upload"));
     upload.delete();
   }
 
@@ -238,7 +238,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
       seen = upgrade;
       var waited = Duration.between(steppedAt, now);
       var next =
-          new UpgradePlanner(
+          new UpgradeSteps(
                   state,
                   config.nodeId(),
                   reachable(),

@@ -1,4 +1,4 @@
-/// The leader's part in an upgrade. `UpgradePlanner` advances `Cluster.upgrade`, and the leader
+/// The leader's part in an upgrade. `UpgradeSteps` advances `Cluster.upgrade`, and the leader
 /// keeps sending each node its instruction. On the node, `Installer` starts `install.sh`. That
 /// script outlives the daemon, and restores the previous version unless the leader accepts the new
 /// daemon.

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.plan.World;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Consolidation;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.state.ChangeSets;
@@ -32,7 +32,7 @@ class ByUsageAdmissionTest {
         .hasMessageContaining("not all managers know");
 
     var cluster = requireNonNull(world.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()));
+    world.change(ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()));
     var admitted = admission.admit(world.state(), apply);
 
     assertThat(admitted.changes()).hasSize(2);

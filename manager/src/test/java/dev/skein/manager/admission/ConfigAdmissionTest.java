@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.DirtyKeys;
-import dev.skein.manager.plan.reap.VersionPlanner;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.plan.reap.SecretVersionReaper;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.FileReferenceRules;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
@@ -46,7 +46,7 @@ final class ConfigAdmissionTest {
     commit(
         List.of(
             ChangeSets.create(
-                Specs.cluster().toBuilder().setFeatureLevel(Features.PROGRAM).build())));
+                Specs.cluster().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM).build())));
     commit(
         admit(
             new Mutation.CreateObject(
@@ -70,7 +70,7 @@ final class ConfigAdmissionTest {
             new Mutation.UpdateService(
                 UpdateServiceRequest.newBuilder().setRef("web").setRollback(true).build(), NOW)));
     assertThat(used()).isEqualTo("v2");
-    assertThat(Lookup.object(store.state(), Kinds.CONFIG, "v2").getSpec().getData().size())
+    assertThat(ObjectLookup.object(store.state(), Kinds.CONFIG, "v2").getSpec().getData().size())
         .isEqualTo(1_000_000);
     assertThatThrownBy(this::remove)
         .hasMessage("config 'motd' is in use by the following service: web");
@@ -89,7 +89,7 @@ final class ConfigAdmissionTest {
     commit(List.of(ChangeSets.create(Specs.task("t1", "s1", 1, "", TaskState.TASK_STATE_PENDING))));
     rotate("v2", "two");
     rotate("v3", "three");
-    var changed = Lookup.service(store.state(), "web").getSpec().toBuilder();
+    var changed = ObjectLookup.service(store.state(), "web").getSpec().toBuilder();
     changed.getTaskTemplateBuilder().getContainerSpecBuilder().addEnv("A=b");
     commit(
         admit(
@@ -97,7 +97,7 @@ final class ConfigAdmissionTest {
                 UpdateServiceRequest.newBuilder().setRef("web").setSpec(changed).build(), NOW)));
     rotate("v4", "four");
 
-    assertThat(Lookup.service(store.state(), "web").getPreviousSpec())
+    assertThat(ObjectLookup.service(store.state(), "web").getPreviousSpec())
         .isEqualTo(using("motd").build());
     assertThat(versions()).containsExactly("v1", "v4");
   }
@@ -113,10 +113,10 @@ final class ConfigAdmissionTest {
     var job = using("motd");
     job.getModeBuilder().setReplicatedJob(ReplicatedJob.getDefaultInstance());
     commit(create(job));
-    var before = Lookup.service(store.state(), "web").getJobStatus();
+    var before = ObjectLookup.service(store.state(), "web").getJobStatus();
     rotate("v2", "two");
     assertThat(used()).isEqualTo("v2");
-    assertThat(Lookup.service(store.state(), "web").getJobStatus()).isEqualTo(before);
+    assertThat(ObjectLookup.service(store.state(), "web").getJobStatus()).isEqualTo(before);
   }
 
   @Test
@@ -193,7 +193,7 @@ final class ConfigAdmissionTest {
                 id,
                 NOW)));
     commit(
-        new VersionPlanner()
+        new SecretVersionReaper()
             .plan(store.state(), DirtyKeys.everythingIn(store.state()), NOW)
             .changes());
   }
@@ -203,7 +203,7 @@ final class ConfigAdmissionTest {
   }
 
   private String used() throws Rejection {
-    return FileReference.of(Lookup.service(store.state(), "web").getSpec().getTaskTemplate())
+    return FileReference.of(ObjectLookup.service(store.state(), "web").getSpec().getTaskTemplate())
         .getFirst()
         .id();
   }

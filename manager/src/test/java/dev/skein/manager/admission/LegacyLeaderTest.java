@@ -3,7 +3,7 @@ package dev.skein.manager.admission;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.NodeRole;
 import io.grpc.Status;
@@ -17,7 +17,7 @@ final class LegacyLeaderTest {
   @BeforeEach
   void anOldAndANewManager() {
     manager("old", 0);
-    manager("new", Features.PROGRAM);
+    manager("new", FeatureLevels.PROGRAM);
   }
 
   @Test

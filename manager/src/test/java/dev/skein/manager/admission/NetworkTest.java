@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.session.network.NetworkMembers;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
 import dev.skein.proto.v1.Change;
@@ -54,7 +54,7 @@ class NetworkTest {
         ChangeSets.create(
             Cluster.newBuilder()
                 .setId("c")
-                .setFeatureLevel(Features.PROGRAM)
+                .setFeatureLevel(FeatureLevels.PROGRAM)
                 .addDefaultAddrPool("10.8.0.0/21")
                 .build()));
     world.node("n1", node -> able(node, Networks.OVERLAY_CAPABILITY));
@@ -62,7 +62,7 @@ class NetworkTest {
 
   private static Node.Builder able(Node.Builder node, String capability) {
     node.getDescriptionBuilder()
-        .setFeatureLevel(Features.PROGRAM)
+        .setFeatureLevel(FeatureLevels.PROGRAM)
         .addCapabilitiesBuilder()
         .setName(capability)
         .setAvailable(true);
@@ -87,7 +87,7 @@ class NetworkTest {
 
   private Network network(NetworkSpec.Builder spec) throws Rejection {
     world.change(admit(spec));
-    return Lookup.network(world.state(), spec.getName());
+    return ObjectLookup.network(world.state(), spec.getName());
   }
 
   private void remove(String name) throws Rejection {

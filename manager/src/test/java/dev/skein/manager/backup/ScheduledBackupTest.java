@@ -3,11 +3,11 @@ package dev.skein.manager.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
-import dev.skein.state.Backup;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kinds;
 import java.io.IOException;
@@ -41,7 +41,7 @@ class ScheduledBackupTest {
     return cluster();
   }
 
-  private String write(Backup backup, String repository, RepositoryWriter.Kind kind) {
+  private String write(ClusterBackup backup, String repository, RepositoryWriter.Kind kind) {
     written.add(kind);
     return "0123456789abcdef";
   }
@@ -51,7 +51,7 @@ class ScheduledBackupTest {
   }
 
   private void schedule(Path directory) {
-    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM);
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
     cluster
         .getSpecBuilder()
         .getBackupBuilder()

@@ -16,7 +16,7 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Certificate;
@@ -42,8 +42,8 @@ import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Version;
-import dev.skein.state.Backup;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
@@ -190,7 +190,8 @@ class ControlServiceTest {
   void aStackWhoseDataNeedsSeveralChangeSetsBeginsWithTheLast() throws Exception {
     var cluster = Objects.requireNonNull(store.state().cluster()).toBuilder();
     store.store.commit(
-        ChangeSets.of(NOW, ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build())));
+        ChangeSets.of(
+            NOW, ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build())));
     var request = DeployStackRequest.newBuilder().setName("shop");
     request.getContentBuilder().addServicesBuilder().setSpec(Specs.web());
     for (var name : List.of("a", "b", "c")) {
@@ -383,7 +384,8 @@ class ControlServiceTest {
     var after = store.state().index();
     var cluster = Objects.requireNonNull(store.state().cluster()).toBuilder();
     store.store.commit(
-        ChangeSets.of(NOW, ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build())));
+        ChangeSets.of(
+            NOW, ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build())));
     cluster = Objects.requireNonNull(store.state().cluster()).toBuilder();
     cluster.getRouteAuthorityBuilder().setKey(key);
     cluster.getAcmeAccountBuilder().setKey(key);
@@ -415,8 +417,8 @@ class ControlServiceTest {
 
     var passphrase = new Passphrase("a long passphrase".getBytes(StandardCharsets.UTF_8));
     var file = new ByteArrayOutputStream();
-    Backup.of(store.state(), NOW).write(file, passphrase, new SecureRandom());
-    var backup = Backup.read(new ByteArrayInputStream(file.toByteArray()), passphrase);
+    ClusterBackup.of(store.state(), NOW).write(file, passphrase, new SecureRandom());
+    var backup = ClusterBackup.read(new ByteArrayInputStream(file.toByteArray()), passphrase);
     var restored =
         RestoredState.cluster(
             backup,

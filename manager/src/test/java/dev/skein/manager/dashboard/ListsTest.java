@@ -12,7 +12,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.Message;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeStats;
@@ -37,7 +37,7 @@ final class ListsTest {
 
   ListsTest() {
     var cluster = requireNonNull(world.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()));
+    world.change(ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()));
   }
 
   private static ServiceSpec.Builder member(String stack, String name) {

@@ -22,7 +22,7 @@ import java.util.function.BiConsumer;
 public final class ViewFixture implements AutoCloseable {
   final List<PeerStatus> peers = new ArrayList<>();
   final ClusterStats stats;
-  public final ViewsService views;
+  public final DashboardService views;
 
   private final World world;
   private final EventLog events;
@@ -32,7 +32,7 @@ public final class ViewFixture implements AutoCloseable {
     this.world = world;
     events = new EventLog(world.store(), world::now);
     stats = new ClusterStats(world::now);
-    views = new ViewsService(world.store(), () -> peers, events, stats, world::now);
+    views = new DashboardService(world.store(), () -> peers, events, stats, world::now);
   }
 
   public void become(UserRole role, String... stacks) {

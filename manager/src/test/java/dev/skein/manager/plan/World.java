@@ -37,7 +37,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kinds;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import dev.skein.state.Watch;
 import java.time.Duration;
 import java.time.Instant;
@@ -201,7 +201,7 @@ public final class World {
       updated
           .setPreviousSpec(service.getSpec())
           .setPreviousSpecVersion(service.getSpecVersion())
-          .addRevisions(Revisions.current(service))
+          .addRevisions(SpecRevisions.current(service))
           .setSpecVersion(service.getSpecVersion() + 1);
     }
     if (Mode.of(spec).isJob()) {

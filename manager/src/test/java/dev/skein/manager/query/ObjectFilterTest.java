@@ -161,7 +161,7 @@ class ObjectFilterTest {
     var request =
         ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_SERVICE).setWithStatus(true);
     var pages = new ArrayList<ListResponse>();
-    Listing.send(ReadScope.all(STATE), request.build(), List::of, pages::add);
+    PagedListing.send(ReadScope.all(STATE), request.build(), List::of, pages::add);
     var agent = pages.getFirst().getServiceStatuses(0);
     assertThat(agent.getRunningTasks()).isEqualTo(1);
     assertThat(agent.getDesiredTasks()).isEqualTo(1);
@@ -185,7 +185,7 @@ class ObjectFilterTest {
     var request =
         ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_SERVICE).setWithStatus(true);
     var pages = new ArrayList<ListResponse>();
-    Listing.send(ReadScope.all(store.state()), request.build(), List::of, pages::add);
+    PagedListing.send(ReadScope.all(store.state()), request.build(), List::of, pages::add);
     assertThat(pages.getFirst().getServiceStatuses(0).getRunningTasks()).isZero();
     var web = pages.getFirst().getServiceStatuses(1);
     assertThat(web.getRunningTasks()).isEqualTo(1);
@@ -197,14 +197,14 @@ class ObjectFilterTest {
   void aLongListComesInPagesAndAnEmptyOneTellsTheIndex() throws Exception {
     var store = new InMemoryStore(STATE);
     var changes = new ArrayList<Change>();
-    for (var i = 0; i < Listing.PAGE_OBJECTS; i++) {
+    for (var i = 0; i < PagedListing.PAGE_OBJECTS; i++) {
       changes.add(ChangeSets.create(worker("x%04d".formatted(i), "h")));
     }
     store.commit(ChangeSets.of(Instant.EPOCH, changes));
     var pages = list(store.state(), ObjectKind.OBJECT_KIND_NODE, "");
     assertThat(pages).hasSize(2);
-    assertThat(pages.getFirst().getObjectsCount()).isEqualTo(Listing.PAGE_OBJECTS);
-    assertThat(ids(pages)).hasSize(Listing.PAGE_OBJECTS + 2);
+    assertThat(pages.getFirst().getObjectsCount()).isEqualTo(PagedListing.PAGE_OBJECTS);
+    assertThat(ids(pages)).hasSize(PagedListing.PAGE_OBJECTS + 2);
     var none = list(store.state(), ObjectKind.OBJECT_KIND_NODE, "name=zzz");
     assertThat(none).singleElement().extracting(ListResponse::getIndex).isEqualTo(2L);
   }
@@ -234,7 +234,7 @@ class ObjectFilterTest {
       }
     }
     var pages = new ArrayList<ListResponse>();
-    Listing.send(ReadScope.all(state), request.build(), List::of, pages::add);
+    PagedListing.send(ReadScope.all(state), request.build(), List::of, pages::add);
     return pages;
   }
 

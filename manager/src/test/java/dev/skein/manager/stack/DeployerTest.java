@@ -13,7 +13,7 @@ import dev.skein.manager.image.admission.ImageAdmission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Config;
@@ -528,7 +528,7 @@ class DeployerTest extends StackWorld {
     var mount = "mounts { type: MOUNT_TYPE_VOLUME source: 'shop_ {{- `db_data`}}' target: '/d' }";
     var spec = of("shop_web", inContainer(mount));
 
-    assertThat(TaskTemplates.sampleMounts(spec.build()).getFirst().getSource())
+    assertThat(TemplateExpander.sampleMounts(spec.build()).getFirst().getSource())
         .isEqualTo("shop_db_data");
     denied(() -> createByHand(spec));
   }

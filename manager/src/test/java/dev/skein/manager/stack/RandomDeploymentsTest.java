@@ -44,7 +44,7 @@ class RandomDeploymentsTest extends StackWorld {
         // Many of these requests are wrong.
       }
     }
-    world.pass(ofSeconds(60)).pass(StackHistories.TIMEOUT);
+    world.pass(ofSeconds(60)).pass(StackRevisions.TIMEOUT);
     assertThat(world.state().objects(Kinds.STACK).values()).noneMatch(Stacks::isDeploying);
   }
 

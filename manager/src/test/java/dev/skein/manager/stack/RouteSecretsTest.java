@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.admission.Specs;
-import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.RouteText;
@@ -30,8 +30,8 @@ class RouteSecretsTest extends StackWorld {
   private static final String OWN = "a.example.com:80,certificate=key";
 
   private final SecureRandom random = new SecureRandom();
-  private final RouteIssuer issuer =
-      new RouteIssuer(RouteIssuer.create("other", world.now(), random), random);
+  private final InternalRouteCa issuer =
+      new InternalRouteCa(InternalRouteCa.create("other", world.now(), random), random);
 
   private String pem(String host, int daysAgo) {
     var issued =

@@ -14,7 +14,7 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Networks;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Cluster;
@@ -47,7 +47,7 @@ abstract class StackWorld {
   final IdSource ids = new IdSource(new Random(3));
 
   StackWorld() {
-    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM);
+    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
     world.change(ChangeSets.create(cluster.build()));
     for (var name : List.of("a", "b")) {
       world.node(
@@ -59,7 +59,7 @@ abstract class StackWorld {
                   .setName(capability)
                   .setAvailable(true);
             }
-            node.getDescriptionBuilder().setFeatureLevel(Features.PROGRAM);
+            node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
             return node;
           });
     }

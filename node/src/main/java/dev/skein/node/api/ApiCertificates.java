@@ -1,7 +1,7 @@
 package dev.skein.node.api;
 
+import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.manager.member.ca.RouteIssuer;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.model.LetterCase;
 import dev.skein.model.NumericAddress;
@@ -54,7 +54,7 @@ final class ApiCertificates {
     if (!wanted.equals(source)
         || now.isBefore(Times.instant(own.getNotBefore()))
         || !now.isBefore(Times.instant(own.getRenewAt()))) {
-      var issuer = new RouteIssuer(authority, new SecureRandom());
+      var issuer = new InternalRouteCa(authority, new SecureRandom());
       own = issuer.issueForManager(names, now).issued(RouteTls.ROUTE_TLS_INTERNAL, "");
       contexts =
           ofRoute.getChain().isEmpty()

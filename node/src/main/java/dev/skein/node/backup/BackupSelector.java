@@ -1,11 +1,11 @@
 package dev.skein.node.backup;
 
 import dev.skein.manager.backup.RepositoryWriter.Kind;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.state.ClusterState;
-import dev.skein.worker.volume.restic.SwarmSnapshots.State;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.HashSet;
@@ -54,7 +54,7 @@ final class BackupSelector {
           "the repository has backups of several swarms: choose one with --swarm", latest.stream());
     }
     var complete =
-        fitting.stream().filter(each -> !Retention.is(each, Kind.INCOMPLETE)).findFirst();
+        fitting.stream().filter(each -> !BackupRetention.is(each, Kind.INCOMPLETE)).findFirst();
     if (complete.isPresent() && !complete.get().equals(fitting.getFirst())) {
       throw refusal(
           "the latest backup lacks images: choose it or an older one with --snapshot",
@@ -65,7 +65,7 @@ final class BackupSelector {
 
   private static boolean isOrigin(State backup, ClusterState current) {
     var restoration = Objects.requireNonNull(current.cluster()).getRestoration();
-    return backup.swarm().equals(Repositories.formerSwarm(current))
+    return backup.swarm().equals(BackupRepositories.formerSwarm(current))
         && backup.created().equals(Times.instant(restoration.getBackupCreatedAt()));
   }
 

@@ -12,8 +12,8 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
-import dev.skein.worker.volume.restic.SwarmSnapshots;
-import dev.skein.worker.volume.restic.SwarmSnapshots.SavedImage;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots.SavedImage;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -33,8 +33,8 @@ final class ImageBackup {
   final List<String> problems = new ArrayList<>();
 
   final String series;
-  private final SwarmSnapshots snapshots;
-  private final ImageSources sources;
+  private final ClusterBackupSnapshots snapshots;
+  private final BackupBlobSources sources;
   private final Path staging;
   private final Consumer<String> progress;
   private final Map<String, Image> known = new HashMap<>();
@@ -45,9 +45,9 @@ final class ImageBackup {
   }
 
   ImageBackup(
-      SwarmSnapshots snapshots,
+      ClusterBackupSnapshots snapshots,
       String series,
-      ImageSources sources,
+      BackupBlobSources sources,
       Path staging,
       Consumer<String> progress) {
     this.snapshots = snapshots;
@@ -100,9 +100,9 @@ final class ImageBackup {
       return;
     }
     // The record of an image that once was the cluster's is not in the repository.
-    known.remove(SwarmSnapshots.key(digest), Image.getDefaultInstance());
+    known.remove(ClusterBackupSnapshots.key(digest), Image.getDefaultInstance());
     save(name.familiar(), digest, store -> sources.pull(service, name.withDigest(digest), store));
-    var record = known.get(SwarmSnapshots.key(digest));
+    var record = known.get(ClusterBackupSnapshots.key(digest));
     if (record != null) {
       var base = bases.computeIfAbsent(digest, _ -> record.toBuilder());
       var tag = name.toString();
@@ -117,7 +117,7 @@ final class ImageBackup {
 
   private void save(String name, String digest, Download download)
       throws IOException, InterruptedException {
-    var key = SwarmSnapshots.key(digest);
+    var key = ClusterBackupSnapshots.key(digest);
     if (!known.containsKey(key)) {
       progress.accept("saving the image " + name);
       FileTree.delete(staging);

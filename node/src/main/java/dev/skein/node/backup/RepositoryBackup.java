@@ -1,19 +1,19 @@
 package dev.skein.node.backup;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.manager.backup.BackupEdits;
+import dev.skein.manager.backup.BackupStateEditor;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.SystemClock;
-import dev.skein.state.Backup;
-import dev.skein.worker.volume.restic.SwarmSnapshots;
-import dev.skein.worker.volume.restic.SwarmSnapshots.State;
+import dev.skein.state.ClusterBackup;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,9 +41,14 @@ public final class RepositoryBackup {
 
   /// Returns the id of the state's snapshot. Needs a platform thread, since it hashes all blobs.
   public String write(
-      Backup backup, String name, Kind kind, ImageSources sources, Consumer<String> progress)
+      ClusterBackup backup,
+      String name,
+      Kind kind,
+      BackupBlobSources sources,
+      Consumer<String> progress)
       throws IOException, InterruptedException {
-    try (var snapshots = new SwarmSnapshots(files.resticCache(), SystemClock.WALL, progress)) {
+    try (var snapshots =
+        new ClusterBackupSnapshots(files.resticCache(), SystemClock.WALL, progress)) {
       var repository = VolumeBackupRules.repository(backup.state(), name);
       var staging =
           files.swarmBackup().resolve(repository.getId() + (kind == Kind.MANUAL ? "-manual" : ""));
@@ -53,8 +58,8 @@ public final class RepositoryBackup {
       try {
         progress.accept("opening " + repository.getSpec().getUrl());
         snapshots.open(RepositoryCredentials.of(backup.state(), repository), true);
-        var swarm = Repositories.swarm(backup.state());
-        var series = Retention.series(swarm, kind == Kind.MANUAL);
+        var swarm = BackupRepositories.swarm(backup.state());
+        var series = BackupRetention.series(swarm, kind == Kind.MANUAL);
         var images = new ImageBackup(snapshots, series, sources, staging, progress);
         return write(backup, repository.getSpec().getName(), kind, snapshots, images, progress);
       } finally {
@@ -70,15 +75,15 @@ public final class RepositoryBackup {
   }
 
   private static String write(
-      Backup backup,
+      ClusterBackup backup,
       String repository,
       Kind kind,
-      SwarmSnapshots snapshots,
+      ClusterBackupSnapshots snapshots,
       ImageBackup images,
       Consumer<String> progress)
       throws IOException, InterruptedException {
     var present = snapshots.images(images.series);
-    var whole = BackupEdits.changed(backup, images.run(backup.state(), present));
+    var whole = BackupStateEditor.changed(backup, images.run(backup.state(), present));
     var lacking = String.join("; ", images.problems.stream().limit(3).toList());
     if (kind == Kind.MANUAL && !lacking.isEmpty()) {
       throw new IOException("no backup was made, because it would lack the " + lacking);
@@ -91,9 +96,9 @@ public final class RepositoryBackup {
     var made =
         new State(
             "",
-            Repositories.swarm(backup.state()),
+            BackupRepositories.swarm(backup.state()),
             repository,
-            Retention.word(lacking.isEmpty() ? kind : Kind.INCOMPLETE),
+            BackupRetention.word(lacking.isEmpty() ? kind : Kind.INCOMPLETE),
             Times.instant(backup.info().getCreatedAt()),
             images.saved);
     snapshots.add(made, file);
@@ -106,7 +111,10 @@ public final class RepositoryBackup {
             .orElseThrow(() -> new IOException("the new snapshot is not in the repository's list"));
     if (kind != Kind.MANUAL) {
       var keep = Defaults.backupsKept(Objects.requireNonNull(backup.state().cluster()));
-      forget(snapshots, Retention.expired(latest, states, present, keep), kind == Kind.SCHEDULED);
+      forget(
+          snapshots,
+          BackupRetention.expired(latest, states, present, keep),
+          kind == Kind.SCHEDULED);
     }
     if (!lacking.isEmpty()) {
       throw new IOException("snapshot %.8s lacks the %s".formatted(latest.id(), lacking));
@@ -115,7 +123,7 @@ public final class RepositoryBackup {
   }
 
   /// A long backup of a volume may be in the way. The next backup then removes these snapshots.
-  private static void forget(SwarmSnapshots snapshots, List<String> ids, boolean prune)
+  private static void forget(ClusterBackupSnapshots snapshots, List<String> ids, boolean prune)
       throws InterruptedException {
     try {
       if (!ids.isEmpty()) {

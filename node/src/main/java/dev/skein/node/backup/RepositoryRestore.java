@@ -1,10 +1,10 @@
 package dev.skein.node.backup;
 
 import dev.skein.host.file.BlobStore;
-import dev.skein.manager.backup.BackupEdits;
+import dev.skein.manager.backup.BackupStateEditor;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.backup.BackupCoverage;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.model.Times;
 import dev.skein.node.directory.DaemonFiles;
@@ -15,13 +15,13 @@ import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.RepositoryAccess;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.proto.v1.VolumeSnapshot;
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
-import dev.skein.worker.volume.restic.SwarmSnapshots;
-import dev.skein.worker.volume.restic.SwarmSnapshots.SavedImage;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots.SavedImage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.security.SecureRandom;
@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 public final class RepositoryRestore implements AutoCloseable {
   private final DaemonFiles files;
   private final Consumer<BackupProgress> progress;
-  private final SwarmSnapshots snapshots;
+  private final ClusterBackupSnapshots snapshots;
 
   /// The snapshots of the backup's images, by their keys.
   private final Map<String, SavedImage> images = new HashMap<>();
@@ -48,7 +48,7 @@ public final class RepositoryRestore implements AutoCloseable {
   public RepositoryRestore(DaemonFiles files, Consumer<BackupProgress> progress) {
     this.files = files;
     this.progress = progress;
-    snapshots = new SwarmSnapshots(files.resticCache(), SystemClock.WALL, this::say);
+    snapshots = new ClusterBackupSnapshots(files.resticCache(), SystemClock.WALL, this::say);
   }
 
   private void say(String activity) {
@@ -58,7 +58,7 @@ public final class RepositoryRestore implements AutoCloseable {
   /// Reads the state, and reports the backup's contents. Call this first.
   ///
   /// @param current this manager's state, if the call repeats a restore
-  public Backup read(RestoreSource source, @Nullable ClusterState current)
+  public ClusterBackup read(RestoreSource source, @Nullable ClusterState current)
       throws IOException, InterruptedException {
     var access =
         RepositoryAccess.newBuilder().setPassword(source.getPassword()).setKeys(source.getKeys());
@@ -70,18 +70,20 @@ public final class RepositoryRestore implements AutoCloseable {
     say("reading the state");
     var chosen = BackupSelector.of(snapshots.states(), source, current);
     spec.setName(chosen.repository());
-    Backup backup;
+    ClusterBackup backup;
     try (var in = Files.newInputStream(snapshots.read(chosen))) {
       backup =
-          BackupEdits.reaching(
-              Backup.readUnsealed(in), access.build(), new IdSource(new SecureRandom()));
+          BackupStateEditor.reaching(
+              ClusterBackup.readUnsealed(in), access.build(), new IdSource(new SecureRandom()));
     } catch (Rejection e) {
       throw new IOException(e.getMessage(), e);
     }
     var contents = BackupContents.newBuilder().setSnapshotId(chosen.id()).setSwarm(chosen.swarm());
-    snapshots.images(Retention.series(chosen)).forEach(image -> images.put(image.key(), image));
+    snapshots
+        .images(BackupRetention.series(chosen))
+        .forEach(image -> images.put(image.key(), image));
     for (var image : backup.state().objects(Kinds.IMAGE).values()) {
-      if (images.containsKey(SwarmSnapshots.key(image.getId()))) {
+      if (images.containsKey(ClusterBackupSnapshots.key(image.getId()))) {
         contents.setImages(contents.getImages() + 1);
         contents.setImageBytes(contents.getImageBytes() + StoredImages.size(image));
       } else {
@@ -98,9 +100,11 @@ public final class RepositoryRestore implements AutoCloseable {
       throws IOException, InterruptedException {
     var found = new ArrayList<>(snapshots.volumes());
     var others = new ArrayList<VolumeSnapshot>();
-    for (var name : Repositories.names(state).stream().filter(it -> !it.equals(own)).toList()) {
+    for (var name :
+        BackupRepositories.names(state).stream().filter(it -> !it.equals(own)).toList()) {
       say("opening the repository " + name);
-      try (var other = new SwarmSnapshots(files.resticCache(), SystemClock.WALL, this::say)) {
+      try (var other =
+          new ClusterBackupSnapshots(files.resticCache(), SystemClock.WALL, this::say)) {
         other.open(RepositoryCredentials.of(state, name), false);
         other.volumes().forEach(each -> others.add(each.toBuilder().setRepository(name).build()));
       } catch (IOException | Rejection e) {
@@ -118,7 +122,7 @@ public final class RepositoryRestore implements AutoCloseable {
   }
 
   /// Downloads and verifies the blobs that an earlier attempt has not left here.
-  public void fetchImages(Backup backup) throws IOException, InterruptedException {
+  public void fetchImages(ClusterBackup backup) throws IOException, InterruptedException {
     var directory = Files.createDirectories(files.restoredBlobs());
     var store = new BlobStore(directory);
     var sound = new HashSet<String>();
@@ -126,7 +130,7 @@ public final class RepositoryRestore implements AutoCloseable {
     var count = 0;
     for (var image : all.values()) {
       say("restoring image %d of %d, %s".formatted(++count, all.size(), StoredImages.name(image)));
-      var saved = images.get(SwarmSnapshots.key(image.getId()));
+      var saved = images.get(ClusterBackupSnapshots.key(image.getId()));
       var missing = missing(image, store, sound);
       if (saved == null || missing.isEmpty()) {
         continue;

@@ -1,9 +1,9 @@
 package dev.skein.node.certificate;
 
 import dev.skein.model.Backoff;
-import dev.skein.node.identity.Enrolment;
-import dev.skein.node.identity.Identity;
+import dev.skein.node.identity.CertificateEnrolment;
 import dev.skein.node.identity.IdentityStore;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.node.identity.NodeTls;
 import io.grpc.Channel;
 import io.grpc.StatusRuntimeException;
@@ -48,7 +48,7 @@ public final class CertificateRenewer implements AutoCloseable {
   private final IdentityStore store;
   private final Supplier<Channel> manager;
   private final SelfIssuer own;
-  private final Consumer<Identity> renewed;
+  private final Consumer<NodeIdentity> renewed;
   private final InstantSource clock;
   private final RandomGenerator random;
   private final Thread thread;
@@ -66,7 +66,7 @@ public final class CertificateRenewer implements AutoCloseable {
       IdentityStore store,
       Supplier<Channel> manager,
       SelfIssuer own,
-      Consumer<Identity> renewed,
+      Consumer<NodeIdentity> renewed,
       InstantSource clock,
       RandomGenerator random) {
     this.tls = tls;
@@ -108,7 +108,7 @@ public final class CertificateRenewer implements AutoCloseable {
     }
   }
 
-  private Instant renewalTime(Identity identity) {
+  private Instant renewalTime(NodeIdentity identity) {
     var from = identity.certificate().getNotBefore().toInstant();
     var life = Duration.between(from, identity.certificate().getNotAfter().toInstant());
     var share = EARLIEST + (LATEST - EARLIEST) * random.nextDouble();
@@ -166,7 +166,7 @@ public final class CertificateRenewer implements AutoCloseable {
     // Not bridge: its request would cut the pause before the next attempt short.
     var _ = issueOwn();
     try {
-      var identity = Enrolment.renew(manager.get());
+      var identity = CertificateEnrolment.renew(manager.get());
       synchronized (storing) {
         if (closed) {
           return false;
@@ -182,7 +182,7 @@ public final class CertificateRenewer implements AutoCloseable {
       // A certificate from a leader with a different clock may be invalid here: try again.
       return !isOutOfDate();
     } catch (StatusRuntimeException | IllegalStateException | IOException e) {
-      tell(Enrolment.reason(e));
+      tell(CertificateEnrolment.reason(e));
       return false;
     }
   }
@@ -205,7 +205,7 @@ public final class CertificateRenewer implements AutoCloseable {
   }
 
   /// Nodes accept an expired root because they check only its key. Other programs may not.
-  private void tellOfRoot(Identity identity) {
+  private void tellOfRoot(NodeIdentity identity) {
     var end = identity.root().getNotAfter().toInstant();
     if (clock.instant().plus(ROOT_NOTICE).isAfter(end)) {
       LOG.warn(

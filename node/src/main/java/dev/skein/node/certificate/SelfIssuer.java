@@ -6,7 +6,7 @@ import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.model.Defaults;
 import dev.skein.model.RootCertificates;
 import dev.skein.node.directory.DaemonFiles;
-import dev.skein.node.identity.Identity;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
@@ -38,7 +38,7 @@ public record SelfIssuer(
   ///
   /// @return empty unless both the certificate and the last known state say this node is a manager
   /// @throws IOException if the state on disk cannot be read
-  Optional<Identity> issue(Identity present) throws IOException {
+  Optional<NodeIdentity> issue(NodeIdentity present) throws IOException {
     var subject = present.subject();
     if (subject.role() != NodeRole.NODE_ROLE_MANAGER || record.get().getRaftId().isEmpty()) {
       return Optional.empty();
@@ -53,7 +53,7 @@ public record SelfIssuer(
   }
 
   /// Issues an identity with a new key, signed by the cluster's root.
-  public static Identity newIdentity(
+  public static NodeIdentity newIdentity(
       Cluster cluster, NodeSubject subject, Instant now, SecureRandom random) {
     var keys = CertificateRequest.newKeyPair();
     var certificate =
@@ -63,7 +63,7 @@ public record SelfIssuer(
                 subject,
                 now,
                 Defaults.nodeCertificateExpiry(cluster));
-    return Identity.parse(keys.getPrivate(), certificate, RootCertificates.trusted(cluster));
+    return NodeIdentity.parse(keys.getPrivate(), certificate, RootCertificates.trusted(cluster));
   }
 
   private ClusterState lastKnown() throws IOException {

@@ -8,8 +8,8 @@ import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStateMachine;
-import dev.skein.state.ratis.StoredState;
-import dev.skein.state.seal.KeyFile;
+import dev.skein.state.ratis.OfflineRaftState;
+import dev.skein.state.seal.DataKeyFile;
 import dev.skein.worker.StandaloneWorker;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -144,7 +144,7 @@ public final class DaemonFiles {
   ///     state
   public Optional<NodeRecord> readRecord() throws IOException {
     if (!Files.exists(record())) {
-      if (StoredState.hasState(raft()) || hasMembersWorker()) {
+      if (OfflineRaftState.hasState(raft()) || hasMembersWorker()) {
         throw new IOException(record() + " is missing, although a node's state is beside it");
       }
       return Optional.empty();
@@ -186,12 +186,12 @@ public final class DaemonFiles {
 
   /// A manager's state on disk, even the entries without a quorum; empty if there is none.
   public ClusterState readState(SecureRandom random) throws IOException {
-    if (!StoredState.hasState(raft())) {
+    if (!OfflineRaftState.hasState(raft())) {
       return ClusterState.empty();
     }
     var stored = new ClusterStateMachine();
-    StoredState.readStored(
-        raft(), stored, KeyFile.load(keys(), identityStore.wrappingKey(), random));
+    OfflineRaftState.readStored(
+        raft(), stored, DataKeyFile.load(keys(), identityStore.wrappingKey(), random));
     return stored.state();
   }
 
@@ -213,7 +213,7 @@ public final class DaemonFiles {
 
   /// Deletes the replicated state and the history of a node that is not a manager.
   public void forgetRaft() throws IOException {
-    StoredState.forget(raft());
+    OfflineRaftState.forget(raft());
     FileTree.delete(usage());
     Files.deleteIfExists(keys());
     DurableFile.sync(root);

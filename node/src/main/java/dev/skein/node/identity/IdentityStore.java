@@ -38,7 +38,7 @@ public final class IdentityStore {
   private final BooleanSupplier guardsState;
   private final SecureRandom random = new SecureRandom();
 
-  private final SealedRouting routing;
+  private final EncryptedRouteKeys routing;
   // Null while the file is plain or still locked.
   private @Nullable Opened opened;
 
@@ -53,7 +53,7 @@ public final class IdentityStore {
     this.file = file;
     this.wrappingFile = file.resolveSibling(WRAPPING_KEY);
     this.guardsState = guardsState;
-    this.routing = new SealedRouting(file.resolveSibling("routing"), this, random);
+    this.routing = new EncryptedRouteKeys(file.resolveSibling("routing"), this, random);
   }
 
   /// The place for the node's copy of the routes' keys. It opens only with the saved identity.
@@ -62,13 +62,13 @@ public final class IdentityStore {
   }
 
   /// Replaces the identity durably, sealed if it has an unlock key. Only the owner can read it.
-  public synchronized void save(Identity identity) throws IOException {
+  public synchronized void save(NodeIdentity identity) throws IOException {
     routing.wrapFor(identity);
     replace(identity);
     routing.keepOnly(identity);
   }
 
-  private void replace(Identity identity) throws IOException {
+  private void replace(NodeIdentity identity) throws IOException {
     var text =
         Pem.encode(Pem.PRIVATE_KEY, identity.key().getEncoded())
             + Pem.encode(identity.certificate())
@@ -161,7 +161,7 @@ public final class IdentityStore {
   /// The identity saved last; empty if there is none.
   ///
   /// @throws IOException if it is unusable; the message names the file
-  public synchronized Optional<Identity> load() throws IOException {
+  public synchronized Optional<NodeIdentity> load() throws IOException {
     if (!Files.exists(file)) {
       return Optional.empty();
     }
@@ -180,7 +180,7 @@ public final class IdentityStore {
         throw new IllegalArgumentException(certificates.size() + " certificates instead of two");
       }
       var identity =
-          new Identity(
+          new NodeIdentity(
               Pem.privateKey(text),
               certificates.getFirst(),
               certificates.subList(1, certificates.size()),
@@ -192,7 +192,7 @@ public final class IdentityStore {
     }
   }
 
-  private static void requireKeyOf(Identity identity) {
+  private static void requireKeyOf(NodeIdentity identity) {
     try {
       var probe = new byte[] {1, 2, 3, 4};
       var signature = Signature.getInstance("SHA256withECDSA", BoringSsl.orJavas("SunEC"));

@@ -30,18 +30,18 @@ public final class NodeTls {
 
   private final InstantSource clock;
   private volatile @Nullable Instant toldAt;
-  private volatile Identity identity;
+  private volatile NodeIdentity identity;
 
-  public NodeTls(Identity identity, InstantSource clock) {
+  public NodeTls(NodeIdentity identity, InstantSource clock) {
     this.identity = identity;
     this.clock = clock;
   }
 
-  public Identity identity() {
+  public NodeIdentity identity() {
     return identity;
   }
 
-  public void use(Identity renewed) {
+  public void use(NodeIdentity renewed) {
     identity = renewed;
   }
 
@@ -81,8 +81,8 @@ public final class NodeTls {
   /// renewal doesn't mix two.
   private final class PresentKey extends X509ExtendedKeyManager {
 
-    private volatile @Nullable Identity previous;
-    private volatile @Nullable Identity shown;
+    private volatile @Nullable NodeIdentity previous;
+    private volatile @Nullable NodeIdentity shown;
 
     private String alias() {
       var now = identity;
@@ -93,12 +93,12 @@ public final class NodeTls {
       return aliasOf(now);
     }
 
-    private static String aliasOf(Identity identity) {
+    private static String aliasOf(NodeIdentity identity) {
       return identity.certificate().getSerialNumber().toString();
     }
 
-    private @Nullable Identity named(String alias) {
-      for (var candidate : new @Nullable Identity[] {identity, previous}) {
+    private @Nullable NodeIdentity named(String alias) {
+      for (var candidate : new @Nullable NodeIdentity[] {identity, previous}) {
         if (candidate != null && aliasOf(candidate).equals(alias)) {
           return candidate;
         }

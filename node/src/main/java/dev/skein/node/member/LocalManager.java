@@ -8,7 +8,7 @@ import dev.skein.node.certificate.CertificateRenewer;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.directory.MembershipRecord;
 import dev.skein.node.identity.NodeTls;
-import dev.skein.node.identity.RootCheck;
+import dev.skein.node.identity.RootRotationCheck;
 import dev.skein.node.process.OpenFiles;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.DataKey;
@@ -19,12 +19,12 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.SnapshotCodec;
 import dev.skein.state.ratis.GroupBootstrap;
+import dev.skein.state.ratis.OfflineRaftState;
 import dev.skein.state.ratis.RaftConfig;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftTiming;
 import dev.skein.state.ratis.RaftTls;
-import dev.skein.state.ratis.StoredState;
-import dev.skein.state.seal.KeyFile;
+import dev.skein.state.seal.DataKeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;
@@ -50,8 +50,8 @@ public final class LocalManager {
   private final NodeTls tls;
   private final CertificateRenewer renewer;
   private final ManagerGroup group;
-  private final SwitchedChannel control;
-  private final Member.Owner owner;
+  private final ManagerOnlyChannel control;
+  private final SwarmMember.Owner owner;
   private final RepositoryWriter backups;
   private final SecureRandom random;
   private volatile @Nullable ManagerNode running;
@@ -64,8 +64,8 @@ public final class LocalManager {
       NodeTls tls,
       CertificateRenewer renewer,
       ManagerGroup group,
-      SwitchedChannel control,
-      Member.Owner owner,
+      ManagerOnlyChannel control,
+      SwarmMember.Owner owner,
       RepositoryWriter backups,
       SecureRandom random) {
     this.files = files;
@@ -140,7 +140,7 @@ public final class LocalManager {
   /// @throws IOException if its state is damaged or incomplete, or a port is taken
   public void startAgain() throws IOException {
     if (record.get().getRole() == NodeRole.NODE_ROLE_MANAGER) {
-      StoredState.requireState(files.raft());
+      OfflineRaftState.requireState(files.raft());
       if (tls.identity().subject().role() != NodeRole.NODE_ROLE_MANAGER) {
         // The certificate is an old copy, or a demotion was interrupted: the leader knows.
         renewer.renewNow();
@@ -150,7 +150,7 @@ public final class LocalManager {
       throw new IOException(
           files.wrappingKey() + " is missing: without it " + files.keys() + " can't be opened");
     }
-    run(KeyFile.load(files.keys(), files.identityStore().wrappingKey(), random), List.of());
+    run(DataKeyFile.load(files.keys(), files.identityStore().wrappingKey(), random), List.of());
   }
 
   /// Starts a new manager unless one runs, and has the Raft group add it.
@@ -188,7 +188,7 @@ public final class LocalManager {
   }
 
   private Keyring saved(Keyring keyring) throws IOException {
-    KeyFile.save(files.keys(), keyring, files.identityStore().wrappingKey(), random);
+    DataKeyFile.save(files.keys(), keyring, files.identityStore().wrappingKey(), random);
     return keyring;
   }
 
@@ -205,7 +205,7 @@ public final class LocalManager {
                 raft,
                 files.usage(),
                 tls.serverCredentials(),
-                new RootCheck(tls),
+                new RootRotationCheck(tls),
                 tls.channelCredentials(),
                 owner.audit(),
                 SystemClock.WALL,

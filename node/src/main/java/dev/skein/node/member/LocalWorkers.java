@@ -4,7 +4,7 @@ import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.OpenFiles;
 import dev.skein.node.process.SystemClock;
-import dev.skein.node.upgrade.Installer;
+import dev.skein.node.upgrade.UpgradeInstaller;
 import dev.skein.overlay.StartupDns;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
@@ -63,8 +63,8 @@ public final class LocalWorkers {
   }
 
   /// Creates what replaces this machine's program in an upgrade.
-  Installer installer() {
-    return new Installer(files.root().resolve("upgrade"), version, options.remoteUpgrade());
+  UpgradeInstaller installer() {
+    return new UpgradeInstaller(files.root().resolve("upgrade"), version, options.remoteUpgrade());
   }
 
   /// Creates a worker, not yet started, that takes over the tasks running here.

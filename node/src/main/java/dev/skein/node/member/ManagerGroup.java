@@ -2,7 +2,7 @@ package dev.skein.node.member;
 
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.MembershipRecord;
 import dev.skein.node.process.SystemClock;
@@ -144,7 +144,7 @@ public final class ManagerGroup {
                   .setRaftAddr(addresses.raft())
                   .setRaftId(raftId)
                   .setAdd(add)
-                  .setFeatureLevel(Features.PROGRAM)
+                  .setFeatureLevel(FeatureLevels.PROGRAM)
                   .build());
     } catch (StatusRuntimeException e) {
       throw new IOException("cannot become a manager: " + e.getStatus().getDescription(), e);

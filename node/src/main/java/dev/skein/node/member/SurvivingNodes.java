@@ -7,14 +7,14 @@ import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.DurableFile;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.DaemonFiles;
-import dev.skein.node.identity.Enrolment;
-import dev.skein.node.identity.Identity;
+import dev.skein.node.identity.CertificateEnrolment;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.GetRootCertificateRequest;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.seal.Passphrase;
 import dev.skein.state.seal.UnlockKey;
 import dev.skein.worker.WorkerNode;
@@ -44,7 +44,7 @@ public final class SurvivingNodes {
   ///
   /// @param identity from the backup's root, so that only this swarm's managers pass the handshake
   /// @throws ApiException 409 if one answers
-  public static void requireNoManager(List<String> addresses, Identity identity)
+  public static void requireNoManager(List<String> addresses, NodeIdentity identity)
       throws InterruptedException {
     try (var channels = channels(identity)) {
       var calls = new LinkedHashMap<String, Future<?>>();
@@ -121,7 +121,10 @@ public final class SurvivingNodes {
     DurableFile.createDirectories(files.superseded());
     var file =
         new BackupDirectory(files.superseded(), cluster)
-            .add(Backup.of(state, SystemClock.WALL.instant()), passphrase(files, random), random);
+            .add(
+                ClusterBackup.of(state, SystemClock.WALL.instant()),
+                passphrase(files, random),
+                random);
     LOG.warn(
         "this manager's former state, up to entry {}, is now the backup {}. It holds the swarm's"
             + " secrets: delete it unless you need it",
@@ -143,10 +146,10 @@ public final class SurvivingNodes {
     return new Passphrase(Files.readAllBytes(file));
   }
 
-  private static Identity renew(Identity present, String address) {
+  private static NodeIdentity renew(NodeIdentity present, String address) {
     var anew = "run \"skein swarm leave --force\", which stops its tasks, and join anew";
     try (var channels = channels(present)) {
-      return Enrolment.renew(channels.to(address));
+      return CertificateEnrolment.renew(channels.to(address));
     } catch (IllegalArgumentException e) {
       throw new ApiException(400, "invalid address \"" + address + "\": give HOST:PORT");
     } catch (StatusRuntimeException e) {
@@ -160,14 +163,16 @@ public final class SurvivingNodes {
         throw new ApiException(
             403,
             "this node and %s don't accept each other's certificates (%s). After --drop-nodes, or if the root was rotated since the backup, %s"
-                .formatted(address, Enrolment.reason(e), anew));
+                .formatted(address, CertificateEnrolment.reason(e), anew));
       }
       throw new ApiException(
-          503, "could not reach the manager at %s: %s".formatted(address, Enrolment.reason(e)));
+          503,
+          "could not reach the manager at %s: %s"
+              .formatted(address, CertificateEnrolment.reason(e)));
     }
   }
 
-  private static ManagerChannels channels(Identity identity) {
+  private static ManagerChannels channels(NodeIdentity identity) {
     return new ManagerChannels(new NodeTls(identity, SystemClock.WALL).channelCredentials());
   }
 }

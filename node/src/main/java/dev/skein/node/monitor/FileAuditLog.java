@@ -41,9 +41,9 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
 
   private final String node;
   private final InstantSource clock;
-  private final LineFiles changes;
-  private final LineFiles refusals;
-  private final LineFiles logins;
+  private final RotatingFiles changes;
+  private final RotatingFiles refusals;
+  private final RotatingFiles logins;
   private final LabeledCounter outcomes =
       new LabeledCounter("outcome", "done", "begun", "refused", "failed", "unknown");
   private final LongAdder lost = new LongAdder();
@@ -59,9 +59,9 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
   public FileAuditLog(Path directory, String node, InstantSource clock) {
     this.node = node;
     this.clock = clock;
-    changes = new LineFiles(directory, "changes", FILE_BYTES, CHANGE_FILES);
-    refusals = new LineFiles(directory, "refusals", FILE_BYTES, REFUSAL_FILES);
-    logins = new LineFiles(directory, "logins", FILE_BYTES, REFUSAL_FILES);
+    changes = new RotatingFiles(directory, "changes", FILE_BYTES, CHANGE_FILES);
+    refusals = new RotatingFiles(directory, "refusals", FILE_BYTES, REFUSAL_FILES);
+    logins = new RotatingFiles(directory, "logins", FILE_BYTES, REFUSAL_FILES);
   }
 
   @Override
@@ -89,7 +89,7 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
     return failedCalls.size() < FAILED_CALLS_MAX && failedCalls.add(call);
   }
 
-  private void append(LineFiles files, AuditRecord.Builder record) {
+  private void append(RotatingFiles files, AuditRecord.Builder record) {
     bound(record.setTime(Times.timestamp(clock.instant())).setNode(node));
     try {
       files.append((ProtoJson.toJson(record.build()) + "\n").getBytes(StandardCharsets.UTF_8));
@@ -148,7 +148,7 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
   }
 
   /// Reads backward, so that the latest records cost only the last file.
-  private void read(LineFiles files, AuditQuery query, int tail, AuditRecords.Builder found)
+  private void read(RotatingFiles files, AuditQuery query, int tail, AuditRecords.Builder found)
       throws IOException {
     var matches = new ArrayDeque<AuditRecord>();
     for (var file : files.files().reversed()) {

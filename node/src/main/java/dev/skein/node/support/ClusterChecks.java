@@ -12,10 +12,10 @@ import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.query.VolumeProblems;
-import dev.skein.manager.volume.state.BackupStates;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.RepositoryHealth;
-import dev.skein.model.Features;
+import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
@@ -48,7 +48,7 @@ final class ClusterChecks {
     }
     var findings =
         new ArrayList<>(List.of(versions(state), services(state, now), backup(cluster, now)));
-    var repositories = Repositories.names(state);
+    var repositories = BackupRepositories.names(state);
     if (!repositories.isEmpty() && cluster.getSpec().getBackup().getRepository().isEmpty()) {
       findings.add(
           skipped(
@@ -140,7 +140,7 @@ final class ClusterChecks {
   /// A volume without backups may be a cache, so it does not affect even a strict exit code.
   private static List<Finding> volumes(ClusterState state, Instant now) {
     var check = "volume backups";
-    var volumes = new BackupStates(state, now).all();
+    var volumes = new VolumeBackupStates(state, now).all();
     var problems = new VolumeProblems(state, now);
     var findings = new ArrayList<Finding>();
     problems.badBackups(volumes).forEach(text -> findings.add(failure(check, text)));
@@ -163,7 +163,7 @@ final class ClusterChecks {
         var version =
             description.getEngine().getEngineVersion()
                 + " (feature level "
-                + Features.level(node)
+                + FeatureLevels.level(node)
                 + ")";
         nodes.computeIfAbsent(version, _ -> new ArrayList<>()).add(description.getHostname());
       }

@@ -2,9 +2,9 @@ package dev.skein.node.support;
 
 import static dev.skein.node.support.Findings.skipped;
 
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.Monitor;
-import dev.skein.api.backend.NodeSupport;
+import dev.skein.api.backend.NodeDiagnostics;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecords;
 import dev.skein.proto.v1.CheckupGrpc;
@@ -29,24 +29,24 @@ import org.slf4j.LoggerFactory;
 
 /// Reports on this node and, on a manager, gathers the reports of all. It changes nothing and waits
 /// for no quorum. Thread-safe.
-public final class Doctor implements NodeSupport {
+public final class Doctor implements NodeDiagnostics {
   private static final Logger LOG = LoggerFactory.getLogger(Doctor.class);
   private static final String NO_MANAGER =
       "only a running manager sees them: run this command on one as well";
 
   private final LocalNode node;
-  private final Monitor monitor;
+  private final DaemonMonitor monitor;
   private final String label;
   private final Supplier<@Nullable MemberSnapshot> member;
   private final InstantSource clock;
   private final NodeChecks checks;
-  private final NodeFiles files;
+  private final SupportBundleFiles files;
 
   /// @param member gives null outside a swarm, and while locked; must not block
   /// @param clock the wall clock
   public Doctor(
       LocalNode node,
-      Monitor monitor,
+      DaemonMonitor monitor,
       String hostname,
       Path dataRoot,
       Supplier<@Nullable MemberSnapshot> member,
@@ -56,9 +56,9 @@ public final class Doctor implements NodeSupport {
     this.monitor = monitor;
     this.member = member;
     this.clock = clock;
-    label = BoundedReport.label(hostname);
+    label = SanitizedReport.label(hostname);
     checks = new NodeChecks(monitor, dataRoot, clock, nanoTime);
-    files = new NodeFiles(node, monitor);
+    files = new SupportBundleFiles(node, monitor);
   }
 
   /// This node's own report. Blocks for eight seconds at most.
@@ -122,18 +122,18 @@ public final class Doctor implements NodeSupport {
     } else if (isInSwarm()) {
       cluster.add(skipped("other nodes", NO_MANAGER));
     }
-    cluster.replaceAll(each -> BoundedReport.printable(Findings.CLUSTER, each));
+    cluster.replaceAll(each -> SanitizedReport.printable(Findings.CLUSTER, each));
     return Diagnosis.newBuilder().addAllFindings(cluster).addAllFindings(nodes).build();
   }
 
   @Override
-  public void bundle(NodeSupport.Sink sink) throws IOException, InterruptedException {
+  public void bundle(NodeDiagnostics.Sink sink) throws IOException, InterruptedException {
     var state = node.replica();
-    var bundle = new Bundle(state == null ? ClusterState.empty() : state, sink);
+    var bundle = new SupportBundle(state == null ? ClusterState.empty() : state, sink);
     if (state != null) {
       bundle.addState();
     } else if (isInSwarm()) {
-      bundle.add(NodeFiles.missing("state/ and other nodes", NO_MANAGER));
+      bundle.add(SupportBundleFiles.missing("state/ and other nodes", NO_MANAGER));
     }
     for (var replies = replies(true).iterator(); replies.hasNext(); ) {
       bundle.addNode(replies.next());
@@ -146,10 +146,10 @@ public final class Doctor implements NodeSupport {
   }
 
   /// This node's reply and, on a manager, those of all others.
-  private Stream<BoundedReport> replies(boolean wantsFiles) {
-    Supplier<BoundedReport> own =
+  private Stream<SanitizedReport> replies(boolean wantsFiles) {
+    Supplier<SanitizedReport> own =
         () ->
-            new BoundedReport(
+            new SanitizedReport(
                 label, report(ReportRequest.newBuilder().setFiles(wantsFiles).build()), "");
     var parts = member.get();
     if (parts == null || parts.manager() == null) {

@@ -4,8 +4,8 @@ import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
 
-import dev.skein.api.backend.Monitor;
-import dev.skein.node.identity.Identity;
+import dev.skein.api.backend.DaemonMonitor;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.DiagnoseRequest;
 import dev.skein.proto.v1.Diagnosis.Finding;
@@ -29,7 +29,7 @@ final class NodeChecks {
   /// Less than the leader waits for a report.
   static final Duration LIMIT = Duration.ofSeconds(8);
 
-  private final Monitor monitor;
+  private final DaemonMonitor monitor;
   private final Path dataRoot;
   private final InstantSource clock;
   private final LongSupplier nanoTime;
@@ -44,7 +44,7 @@ final class NodeChecks {
                           + reason
                           + ". Look at the node's load, \"dmesg\" and the daemon's log.")));
 
-  NodeChecks(Monitor monitor, Path dataRoot, InstantSource clock, LongSupplier nanoTime) {
+  NodeChecks(DaemonMonitor monitor, Path dataRoot, InstantSource clock, LongSupplier nanoTime) {
     this.monitor = monitor;
     this.dataRoot = dataRoot;
     this.clock = clock;
@@ -91,12 +91,12 @@ final class NodeChecks {
     return timed.run(checks).stream().flatMap(List::stream).toList();
   }
 
-  private static Finding finding(Monitor.Check check) {
+  private static Finding finding(DaemonMonitor.Check check) {
     var problem = check.problem();
     return problem == null ? ok(check.name(), "works") : failure(check.name(), problem);
   }
 
-  private List<Finding> certificates(Identity identity) {
+  private List<Finding> certificates(NodeIdentity identity) {
     var own = identity.certificate();
     return List.of(
         MemberChecks.certificate(

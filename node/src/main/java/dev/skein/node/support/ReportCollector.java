@@ -42,16 +42,16 @@ final class ReportCollector {
   /// One question for each node but this one. Nodes that share a host name get their id appended.
   ///
   /// @param taken this node's label
-  Stream<Supplier<BoundedReport>> questions(String selfId, String taken) {
+  Stream<Supplier<SanitizedReport>> questions(String selfId, String taken) {
     var byLabel =
         manager.store().state().nodes().values().stream()
             .filter(node -> !node.getId().equals(selfId))
             .collect(
                 Collectors.groupingBy(
-                    node -> BoundedReport.label(node.getDescription().getHostname()),
+                    node -> SanitizedReport.label(node.getDescription().getHostname()),
                     TreeMap::new,
                     Collectors.toList()));
-    var questions = Stream.<Supplier<BoundedReport>>builder();
+    var questions = Stream.<Supplier<SanitizedReport>>builder();
     byLabel.forEach(
         (label, nodes) -> {
           var shared = nodes.size() > 1 || label.equals(taken);
@@ -62,13 +62,13 @@ final class ReportCollector {
   }
 
   /// The replies in the order of the questions.
-  static Stream<BoundedReport> replies(Stream<Supplier<BoundedReport>> questions) {
+  static Stream<SanitizedReport> replies(Stream<Supplier<SanitizedReport>> questions) {
     return questions.gather(Gatherers.mapConcurrent(AT_ONCE, Supplier::get));
   }
 
-  private BoundedReport ask(Node node, String label) {
+  private SanitizedReport ask(Node node, String label) {
     if (!node.hasManagerStatus() && !RaftMetrics.hasLeader(manager.raft())) {
-      return new BoundedReport(
+      return new SanitizedReport(
           label, NodeReport.getDefaultInstance(), "only a leader can ask workers");
     }
     try (var channels = new ManagerChannels(tls.channelCredentials())) {
@@ -80,10 +80,10 @@ final class ReportCollector {
           ReportsGrpc.newBlockingStub(channel)
               .withDeadline(deadline.minimum(Deadline.after(NODE_SECONDS, TimeUnit.SECONDS)))
               .get(ReportRequest.newBuilder().setNodeId(node.getId()).setFiles(files).build());
-      return new BoundedReport(label, report, "");
+      return new SanitizedReport(label, report, "");
     } catch (StatusRuntimeException e) {
       var old = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
-      return new BoundedReport(
+      return new SanitizedReport(
           label,
           NodeReport.getDefaultInstance(),
           old ? "it or the leader runs an older version" : Findings.reason(e));

@@ -14,11 +14,11 @@ import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.certificate.SelfIssuer;
 import dev.skein.node.directory.DaemonFiles;
-import dev.skein.node.identity.Identity;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.node.member.LocalManager;
 import dev.skein.node.member.LocalWorkers;
-import dev.skein.node.member.Member;
 import dev.skein.node.member.SurvivingNodes;
+import dev.skein.node.member.SwarmMember;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
@@ -32,10 +32,10 @@ import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.RestoreRequest;
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.IdSource;
 import dev.skein.state.StoreException;
-import dev.skein.state.ratis.StoredState;
+import dev.skein.state.ratis.OfflineRaftState;
 import dev.skein.state.seal.UnlockKey;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -53,7 +53,7 @@ import java.util.function.BiFunction;
 public record SwarmFounder(
     DaemonFiles files,
     LocalWorkers workers,
-    BiFunction<NodeRecord, Identity, Member> members,
+    BiFunction<NodeRecord, NodeIdentity, SwarmMember> members,
     SecureRandom random) {
 
   private static final String NOT_A_MANAGER =
@@ -67,7 +67,7 @@ public record SwarmFounder(
   ///
   /// @return the member, not yet started
   /// @throws ApiException if the request is invalid
-  public Member found(InitRequest request) throws Exception {
+  public SwarmMember found(InitRequest request) throws Exception {
     requireValid(request);
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
@@ -100,7 +100,7 @@ public record SwarmFounder(
   ///
   /// @return the member, not yet started
   /// @throws ApiException if the request is invalid, or a manager of that swarm still runs
-  public Member restore(RestoreRequest asked, Backup backup) throws Exception {
+  public SwarmMember restore(RestoreRequest asked, ClusterBackup backup) throws Exception {
     var dropsUnasked = asked.hasSource() && !asked.hasRejoinWithin();
     var request = dropsUnasked ? asked.toBuilder().setDropNodes(true).build() : asked;
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
@@ -127,7 +127,7 @@ public record SwarmFounder(
         });
   }
 
-  private Identity firstIdentity(Cluster cluster, Instant now) {
+  private NodeIdentity firstIdentity(Cluster cluster, Instant now) {
     var subject =
         new NodeSubject(new IdSource(random).next(), NodeRole.NODE_ROLE_MANAGER, cluster.getId());
     return SelfIssuer.newIdentity(cluster, subject, now, random)
@@ -135,7 +135,7 @@ public record SwarmFounder(
   }
 
   private NodeRecord firstRecord(
-      Cluster cluster, Identity identity, NodeAddresses addresses, String dataAddress) {
+      Cluster cluster, NodeIdentity identity, NodeAddresses addresses, String dataAddress) {
     return addresses.record().toBuilder()
         .setDataPathAddr(dataAddress)
         .setNodeId(identity.subject().nodeId())
@@ -149,12 +149,12 @@ public record SwarmFounder(
 
   /// Starts a swarm's only manager with its first state.
   private interface FirstStart {
-    void of(Member member) throws Exception;
+    void of(SwarmMember member) throws Exception;
   }
 
   /// All or nothing: after a crash, the next daemon deletes what an incomplete record has beside
   /// it.
-  private Member establish(NodeRecord record, Identity identity, FirstStart start)
+  private SwarmMember establish(NodeRecord record, NodeIdentity identity, FirstStart start)
       throws Exception {
     var founded = members.apply(record, identity);
     try {
@@ -178,7 +178,7 @@ public record SwarmFounder(
     }
   }
 
-  private Node self(NodeRecord record, Identity identity, NodeAvailability availability) {
+  private Node self(NodeRecord record, NodeIdentity identity, NodeAvailability availability) {
     var addresses = NodeAddresses.of(record);
     return Node.newBuilder()
         .setId(record.getNodeId())
@@ -207,7 +207,7 @@ public record SwarmFounder(
 
   /// Commits a new cluster's first change. A pause of the machine can cost the manager its office
   /// meanwhile; it is soon elected again.
-  private static void commitFirst(Member founded, ChangeSet first) throws Exception {
+  private static void commitFirst(SwarmMember founded, ChangeSet first) throws Exception {
     var giveUpAt = SystemClock.NANOS.getAsLong() + TimeUnit.SECONDS.toNanos(FIRST_LEADER_SECONDS);
     while (true) {
       var store = awaitLeader(founded).store();
@@ -229,7 +229,7 @@ public record SwarmFounder(
     }
   }
 
-  private static ManagerNode awaitLeader(Member founded) throws Exception {
+  private static ManagerNode awaitLeader(SwarmMember founded) throws Exception {
     var manager = founded.manager().running();
     if (manager == null) {
       throw new IllegalStateException("the manager was not started");
@@ -275,7 +275,7 @@ public record SwarmFounder(
   ///
   /// @param stop stops the running node; called once the request and the node's record are checked
   /// @return the member, not yet started
-  public Member foundAgain(InitRequest request, Runnable stop) throws Exception {
+  public SwarmMember foundAgain(InitRequest request, Runnable stop) throws Exception {
     var record = files.readRecord().orElseThrow(() -> new ApiException(503, NOT_A_MANAGER));
     if (record.getRaftId().isEmpty()) {
       throw new ApiException(503, NOT_A_MANAGER);
@@ -305,7 +305,7 @@ public record SwarmFounder(
             .build();
     var alone = members.apply(changed, identity);
     try {
-      StoredState.forceNewCluster(files.raft(), alone.manager().raftMember());
+      OfflineRaftState.forceNewCluster(files.raft(), alone.manager().raftMember());
       alone.manager().startAgain();
       var manager = awaitLeader(alone);
       var state = manager.store().state();

@@ -9,9 +9,9 @@ import dev.skein.model.UserText;
 import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.DaemonFiles;
-import dev.skein.node.identity.Enrolment;
-import dev.skein.node.identity.Identity;
-import dev.skein.node.member.Member;
+import dev.skein.node.identity.CertificateEnrolment;
+import dev.skein.node.identity.NodeIdentity;
+import dev.skein.node.member.SwarmMember;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.JoinRequest;
@@ -35,7 +35,7 @@ public record SwarmJoiner(
     DaemonFiles files,
     String hostname,
     KeyPair keys,
-    BiFunction<NodeRecord, Identity, Member> members) {
+    BiFunction<NodeRecord, NodeIdentity, SwarmMember> members) {
 
   /// How long a joining manager waits for admission, as in Docker.
   private static final int JOIN_SECONDS = 20;
@@ -49,7 +49,7 @@ public record SwarmJoiner(
   /// The result of a join.
   ///
   /// @param late why the node is not a manager yet, though it may still become one; else empty
-  public record Joined(Member member, String late) {}
+  public record Joined(SwarmMember member, String late) {}
 
   /// Joins a swarm.
   ///
@@ -110,7 +110,7 @@ public record SwarmJoiner(
   }
 
   /// Retries while the managers are busy or electing a leader.
-  private static void followSoon(Member joined) throws IOException {
+  private static void followSoon(SwarmMember joined) throws IOException {
     var giveUpAt = SystemClock.NANOS.getAsLong() + TimeUnit.SECONDS.toNanos(JOIN_SECONDS);
     while (true) {
       try {
@@ -142,7 +142,8 @@ public record SwarmJoiner(
     }
   }
 
-  private Identity enrolSoon(List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
+  private NodeIdentity enrolSoon(
+      List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
     var giveUpAt = SystemClock.NANOS.getAsLong() + TimeUnit.SECONDS.toNanos(ENROL_SECONDS);
     while (true) {
       try {
@@ -156,11 +157,11 @@ public record SwarmJoiner(
     }
   }
 
-  private Identity enrol(List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
+  private NodeIdentity enrol(List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
     @Nullable ApiException last = null;
     for (var remote : remotes) {
       try {
-        return Enrolment.join(remote, token, keys, asked, SystemClock.WALL);
+        return CertificateEnrolment.join(remote, token, keys, asked, SystemClock.WALL);
       } catch (IllegalArgumentException e) {
         last = new ApiException(400, String.valueOf(e.getMessage()));
       } catch (StatusRuntimeException e) {
@@ -171,7 +172,7 @@ public record SwarmJoiner(
                 ? new ApiException(
                     503,
                     "could not reach the manager at %s: %s%s"
-                        .formatted(remote, Enrolment.reason(e), portAdvice(remote)))
+                        .formatted(remote, CertificateEnrolment.reason(e), portAdvice(remote)))
                 : new ApiException(400, String.valueOf(status.getDescription()));
       }
     }

@@ -2,8 +2,8 @@ package dev.skein.node.swarm;
 
 import dev.skein.api.http.ApiException;
 import dev.skein.node.directory.DaemonFiles;
-import dev.skein.node.identity.Identity;
-import dev.skein.node.member.Member;
+import dev.skein.node.identity.NodeIdentity;
+import dev.skein.node.member.SwarmMember;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.worker.StandaloneWorker;
 import java.io.IOException;
@@ -14,7 +14,8 @@ import org.slf4j.LoggerFactory;
 /// `swarm leave`: stops this node's tasks, leaves the Raft group and deletes the membership.
 ///
 /// @param members creates a member without starting it
-public record SwarmLeaver(DaemonFiles files, BiFunction<NodeRecord, Identity, Member> members) {
+public record SwarmLeaver(
+    DaemonFiles files, BiFunction<NodeRecord, NodeIdentity, SwarmMember> members) {
 
   private static final Logger LOG = LoggerFactory.getLogger(SwarmLeaver.class);
 
@@ -23,7 +24,7 @@ public record SwarmLeaver(DaemonFiles files, BiFunction<NodeRecord, Identity, Me
   /// @param force whether a manager may leave too
   /// @param stop stops the running node
   /// @throws ApiException if this is a manager and `force` is false
-  public void leave(Member leaving, boolean force, Runnable stop)
+  public void leave(SwarmMember leaving, boolean force, Runnable stop)
       throws IOException, InterruptedException {
     if (leaving.manager().running() != null && !force) {
       throw new ApiException(503, whyNotLeave(leaving.group().known().size()));

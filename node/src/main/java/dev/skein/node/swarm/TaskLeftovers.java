@@ -1,14 +1,14 @@
 package dev.skein.node.swarm;
 
-import dev.skein.host.cgroup.Containments;
+import dev.skein.host.cgroup.ContainmentDetector;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.directory.DaemonLock;
 import dev.skein.node.process.SystemClock;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.worker.Runtimes;
-import dev.skein.worker.UnattendedTasks;
-import dev.skein.worker.secret.MemoryDirectories;
+import dev.skein.worker.TasksWithoutAgent;
+import dev.skein.worker.secret.TmpfsDirectories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,14 +23,14 @@ public final class TaskLeftovers {
 
   /// Removes the cgroups of this machine's daemons that are gone with all their tasks.
   public static void sweepCgroups() throws IOException {
-    Containments.sweep();
+    ContainmentDetector.sweep();
   }
 
   /// Stops and removes every task, container and image of a data directory that no worker uses any
   /// more.
   public static void remove(Path dataRoot) throws IOException {
     var files = new DaemonFiles(dataRoot);
-    UnattendedTasks.endProxies(files.worker());
+    TasksWithoutAgent.endProxies(files.worker());
     var record = files.readRecord();
     if (record.isPresent()) {
       removeSecrets(record.get());
@@ -48,11 +48,11 @@ public final class TaskLeftovers {
 
   /// The processes of a data directory's HTTP proxy.
   public static List<Long> proxies(Path dataRoot) throws IOException {
-    return UnattendedTasks.proxies(new DaemonFiles(dataRoot).worker());
+    return TasksWithoutAgent.proxies(new DaemonFiles(dataRoot).worker());
   }
 
   static void removeSecrets(NodeRecord record) throws IOException {
-    new MemoryDirectories(record.getNodeId()).retain(Set.of());
+    new TmpfsDirectories(record.getNodeId()).retain(Set.of());
   }
 
   /// Removes the one-off containers, local networks and images of a node outside a swarm. Its

@@ -2,8 +2,8 @@ package dev.skein.node.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.member.ca.RouteIssuer;
-import dev.skein.model.Features;
+import dev.skein.manager.member.ca.InternalRouteCa;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
@@ -40,8 +40,8 @@ class ApiCertificatesTest {
 
   @Test
   void aManagerRenewsItsCertificateAtTwoThirdsAndWhenTheClockGoesBack() throws Exception {
-    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM);
-    cluster.setRouteAuthority(RouteIssuer.create("c", now, random));
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    cluster.setRouteAuthority(InternalRouteCa.create("c", now, random));
     cluster.getSpecBuilder().getApiBuilder().setPort(7443).addNames("lb.test");
     store.commit(ChangeSets.of(now, ChangeSets.create(cluster.build())));
 

@@ -1,6 +1,6 @@
 package dev.skein.node.backup;
 
-import static dev.skein.node.backup.RetentionTest.state;
+import static dev.skein.node.backup.BackupRetentionTest.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,7 +10,7 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
-import dev.skein.worker.volume.restic.SwarmSnapshots.State;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;

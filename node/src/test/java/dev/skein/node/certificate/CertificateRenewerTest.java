@@ -6,8 +6,8 @@ import dev.skein.manager.Bootstrap;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.node.directory.DaemonFiles;
-import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.node.identity.TestAuthority;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
@@ -28,7 +28,7 @@ import dev.skein.state.ratis.RaftListener;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.ratis.RaftTiming;
-import dev.skein.state.seal.KeyFile;
+import dev.skein.state.seal.DataKeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.WrappingKey;
 import io.grpc.Channel;
@@ -64,7 +64,7 @@ final class CertificateRenewerTest {
 
   private final SecureRandom random = new SecureRandom();
   private final TestAuthority authority = new TestAuthority("c1", ISSUED);
-  private final BlockingQueue<Identity> renewed = new LinkedBlockingQueue<>();
+  private final BlockingQueue<NodeIdentity> renewed = new LinkedBlockingQueue<>();
   private final ClusterStateMachine machine = new ClusterStateMachine();
   @TempDir private Path directory;
   private volatile boolean leaderKnown;
@@ -171,7 +171,8 @@ final class CertificateRenewerTest {
   void theRootsKeyIsReadFromTheDiskOfAManagerThatHasHeardOfNoLeader() throws Exception {
     var files = new DaemonFiles(directory);
     var keyring = Keyring.generate(random);
-    KeyFile.save(files.keys(), keyring, WrappingKey.localFile(files.wrappingKey(), random), random);
+    DataKeyFile.save(
+        files.keys(), keyring, WrappingKey.localFile(files.wrappingKey(), random), random);
     store(files, keyring);
 
     var own = own(ClusterState.empty());
@@ -189,7 +190,7 @@ final class CertificateRenewerTest {
     assertThat(own(machine.state()).issue(authority.worker("m1"))).isEmpty();
   }
 
-  private Identity next() throws InterruptedException {
+  private NodeIdentity next() throws InterruptedException {
     var identity = renewed.poll(WAIT_SECONDS, TimeUnit.SECONDS);
     assertThat(identity).as("a renewed identity").isNotNull();
     return identity;

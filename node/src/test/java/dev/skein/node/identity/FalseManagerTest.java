@@ -49,7 +49,7 @@ final class FalseManagerTest {
   private static final Instant NOW = Instant.parse("2026-03-01T12:00:00Z");
   private static final TestAuthority AUTHORITY = new TestAuthority("c1", NOW);
 
-  record Impostor(String what, Identity identity) {
+  record Impostor(String what, NodeIdentity identity) {
     @Override
     public String toString() {
       return what;
@@ -103,7 +103,7 @@ final class FalseManagerTest {
 
     assertThatThrownBy(
             () ->
-                Enrolment.join(
+                CertificateEnrolment.join(
                     address,
                     token,
                     CertificateRequest.newKeyPair(),
@@ -120,7 +120,7 @@ final class FalseManagerTest {
     for (var member : List.of(AUTHORITY.manager("m2"), AUTHORITY.worker("w2"))) {
       var tls = new NodeTls(member, () -> NOW);
       try (var channels = new ManagerChannels(tls.channelCredentials())) {
-        assertThatThrownBy(() -> Enrolment.renew(channels.to(address)))
+        assertThatThrownBy(() -> CertificateEnrolment.renew(channels.to(address)))
             .hasMessageContaining("UNAVAILABLE");
         var end = new CompletableFuture<String>();
         var session =
@@ -202,7 +202,7 @@ final class FalseManagerTest {
   }
 
   /// Serves whoever comes, as the impostor, and notes all that it is told.
-  private String serve(Identity identity) throws IOException {
+  private String serve(NodeIdentity identity) throws IOException {
     var tls = new NodeTls(identity, () -> NOW);
     var started =
         NettyServerBuilder.forAddress(

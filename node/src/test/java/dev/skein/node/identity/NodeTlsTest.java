@@ -176,7 +176,8 @@ class NodeTlsTest {
     var tls = new NodeTls(authority.worker("w1"), () -> NOW);
     now = NOW.plus(TestAuthority.EXPIRY).plusSeconds(1);
 
-    assertThatThrownBy(() -> Enrolment.renew(channelTo(server, tls.channelCredentials())))
+    assertThatThrownBy(
+            () -> CertificateEnrolment.renew(channelTo(server, tls.channelCredentials())))
         .hasMessageContaining("w1 asks, valid until " + NOW.plus(TestAuthority.EXPIRY));
   }
 
@@ -280,7 +281,7 @@ class NodeTlsTest {
 
     assertThatThrownBy(
             () ->
-                Enrolment.join(
+                CertificateEnrolment.join(
                     "127.0.0.1:" + server.getPort(),
                     token,
                     CertificateRequest.newKeyPair(),
@@ -290,11 +291,11 @@ class NodeTlsTest {
         .hasMessageContaining("remote CA does not match fingerprint");
   }
 
-  private String callAs(Identity identity) {
+  private String callAs(NodeIdentity identity) {
     return call(channelTo(server, identity));
   }
 
-  private ManagedChannel channelTo(Server to, Identity identity) {
+  private ManagedChannel channelTo(Server to, NodeIdentity identity) {
     return channelTo(to, new NodeTls(identity, this::now).channelCredentials());
   }
 

@@ -6,7 +6,7 @@ import com.sun.net.httpserver.HttpServer;
 import dev.skein.model.ImageName;
 import dev.skein.node.identity.TransferLab.Member;
 import dev.skein.proto.v1.Blob;
-import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.image.registry.RegistryConfig;
 import dev.skein.worker.transfer.RegistryImageSource;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -88,7 +88,8 @@ class PulledTransferTest {
 
   private RegistryImageSource source(Member node, String repository) throws IOException {
     var registries =
-        new Registries(directory.resolve("none"), Map.of(Registries.DIRECTORIES_VARIABLE, ""));
+        new RegistryConfig(
+            directory.resolve("none"), Map.of(RegistryConfig.DIRECTORIES_VARIABLE, ""));
     var remote = registries.open(name(repository), List::of, Duration.ZERO);
     var source = node.transfers().pulled(name(repository), remote);
     opened.addAll(List.of(source, remote));

@@ -121,7 +121,7 @@ class PushedTransferTest {
       var forged = foreign.worker(end.id());
       end.tls()
           .use(
-              new Identity(
+              new NodeIdentity(
                   forged.key(),
                   forged.certificate(),
                   Stream.concat(forged.roots().stream(), end.tls().identity().roots().stream())

@@ -86,7 +86,7 @@ final class RaftPortTest {
   }
 
   /// Its later connections resume the session of the first, if the server lets them.
-  private static ManagedChannel channel(int port, Identity identity) {
+  private static ManagedChannel channel(int port, NodeIdentity identity) {
     var credentials =
         TlsChannelCredentials.newBuilder()
             .keyManager(new NodeTls(identity, () -> NOW).keyManager())

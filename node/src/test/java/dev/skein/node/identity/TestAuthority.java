@@ -25,18 +25,18 @@ public final class TestAuthority {
     this.root = RootAuthority.create(now, random);
   }
 
-  public Identity manager(String nodeId) {
+  public NodeIdentity manager(String nodeId) {
     return issue(nodeId, NodeRole.NODE_ROLE_MANAGER, clusterId, now);
   }
 
-  public Identity worker(String nodeId) {
+  public NodeIdentity worker(String nodeId) {
     return issue(nodeId, NodeRole.NODE_ROLE_WORKER, clusterId, now);
   }
 
   /// An identity of this root, whatever it says.
   ///
   /// @param from when it is issued; it is valid for [#EXPIRY]
-  public Identity issue(String nodeId, NodeRole role, String clusterId, Instant from) {
+  public NodeIdentity issue(String nodeId, NodeRole role, String clusterId, Instant from) {
     var keys = CertificateRequest.newKeyPair();
     var certificate =
         RootAuthority.of(root, random)
@@ -45,6 +45,6 @@ public final class TestAuthority {
                 new NodeSubject(nodeId, role, clusterId),
                 from,
                 EXPIRY);
-    return Identity.parse(keys.getPrivate(), certificate, root.getCertificate());
+    return NodeIdentity.parse(keys.getPrivate(), certificate, root.getCertificate());
   }
 }

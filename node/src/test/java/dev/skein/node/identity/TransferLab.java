@@ -8,7 +8,7 @@ import dev.skein.manager.image.transfer.TransferService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.ImageName;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Blob;
@@ -24,8 +24,8 @@ import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
 import dev.skein.worker.agent.session.LeaderCalls;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferConfig;
-import dev.skein.worker.transfer.Transfers;
 import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
@@ -78,10 +78,10 @@ final class TransferLab implements AutoCloseable {
     this.directory = directory;
     commit(
         ChangeSets.create(
-            Cluster.newBuilder().setId("c1").setFeatureLevel(Features.PROGRAM).build()));
+            Cluster.newBuilder().setId("c1").setFeatureLevel(FeatureLevels.PROGRAM).build()));
   }
 
-  record Member(String id, Transfers transfers, NodeTls tls, Path directory) {
+  record Member(String id, NodeTransfers transfers, NodeTls tls, Path directory) {
     BlobStore blobs() {
       return BlobStore.ofWorker(directory);
     }
@@ -139,7 +139,7 @@ final class TransferLab implements AutoCloseable {
             () -> Instant.now().plus(ahead),
             System::nanoTime);
     var own = directory.resolve(id);
-    var node = new Transfers(config, own, new LeaderCalls(() -> reach(channel)));
+    var node = new NodeTransfers(config, own, new LeaderCalls(() -> reach(channel)));
     cleanups.addAll(List.of(node::close, channel::shutdownNow, leader::shutdownNow));
     return new Member(id, node, tls, own);
   }

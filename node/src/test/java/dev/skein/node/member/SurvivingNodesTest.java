@@ -7,18 +7,18 @@ import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.node.directory.DaemonFiles;
-import dev.skein.node.identity.Identity;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.state.Backup;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.SnapshotCodec;
 import dev.skein.state.ratis.GroupBootstrap;
 import dev.skein.state.ratis.RaftConfig;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftTiming;
-import dev.skein.state.seal.KeyFile;
+import dev.skein.state.seal.DataKeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Passphrase;
 import dev.skein.state.seal.Sealer;
@@ -65,7 +65,7 @@ class SurvivingNodesTest {
     store.commit(ChangeSets.of(NOW, ChangeSets.create(Cluster.newBuilder().setId("c").build())));
     var files = new DaemonFiles(root);
     var keyring = Keyring.generate(random);
-    KeyFile.save(files.keys(), keyring, files.identityStore().wrappingKey(), random);
+    DataKeyFile.save(files.keys(), keyring, files.identityStore().wrappingKey(), random);
     var self = new RaftMember("m", "localhost", 2378);
     GroupBootstrap.create(
         new RaftConfig(
@@ -76,20 +76,20 @@ class SurvivingNodesTest {
     return files;
   }
 
-  private Identity identity() {
+  private NodeIdentity identity() {
     var root = RootAuthority.create(NOW, random);
     var keys = CertificateRequest.newKeyPair();
     var subject = new NodeSubject("n", NodeRole.NODE_ROLE_MANAGER, "c");
     var certificate =
         RootAuthority.of(root, random)
             .issue(CertificateRequest.create(keys), subject, NOW, Duration.ofDays(1));
-    return Identity.parse(keys.getPrivate(), certificate, root.getCertificate());
+    return NodeIdentity.parse(keys.getPrivate(), certificate, root.getCertificate());
   }
 
   private void requireBackup(DaemonFiles files, byte[] passphrase) throws IOException {
     try (var found = Files.newDirectoryStream(files.superseded(), "*.backup");
         var in = Files.newInputStream(found.iterator().next())) {
-      assertThat(Backup.read(in, new Passphrase(passphrase)).state().cluster())
+      assertThat(ClusterBackup.read(in, new Passphrase(passphrase)).state().cluster())
           .isEqualTo(store.state().cluster());
     }
   }

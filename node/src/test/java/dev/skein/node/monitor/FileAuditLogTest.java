@@ -141,11 +141,11 @@ final class FileAuditLogTest {
   @Test
   void theOldestFilesGoAndARestartWastesNone() throws IOException {
     for (var i = 0; i < 9; i++) {
-      try (var files = new LineFiles(directory, "x", 4, 2)) {
+      try (var files = new RotatingFiles(directory, "x", 4, 2)) {
         files.append((i + "\n").getBytes(StandardCharsets.UTF_8));
       }
     }
-    try (var files = new LineFiles(directory, "x", 4, 2)) {
+    try (var files = new RotatingFiles(directory, "x", 4, 2)) {
       assertThat(files.files()).map(files::lines).containsExactly(List.of("6", "7"), List.of("8"));
       for (var i = 0; i < 4; i++) {
         files.append((i + "\n").getBytes(StandardCharsets.UTF_8));

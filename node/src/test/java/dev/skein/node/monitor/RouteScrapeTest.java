@@ -21,7 +21,7 @@ final class RouteScrapeTest {
     var web = MeshService.newBuilder().setServiceId("s1").setServiceName("web");
     web.addRoutes(Route.newBuilder().setHost("a.test").setPath("/v1"));
 
-    var scrape = new Scrape();
+    var scrape = new MetricsScrape();
     RouteMetrics.report(scrape, stats.build(), List.of(web.build()));
 
     var labels = "route=\"a.test/v1\",service=\"web\"} ";

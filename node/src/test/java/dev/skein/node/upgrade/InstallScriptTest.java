@@ -37,7 +37,7 @@ class InstallScriptTest {
   private void rollBack(String daemon) throws Exception {
     program("skein", 2, "exit 0");
     program("skein.previous", 1, daemon);
-    try (var script = requireNonNull(Installer.class.getResourceAsStream("install.sh"))) {
+    try (var script = requireNonNull(UpgradeInstaller.class.getResourceAsStream("install.sh"))) {
       Files.copy(script, directory.resolve("install.sh"));
     }
     // `cat` waits for the last daemon, too.

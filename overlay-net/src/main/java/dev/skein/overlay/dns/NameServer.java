@@ -60,7 +60,7 @@ public final class NameServer implements AutoCloseable {
   private final ServerSocketChannel tcp;
   private final String taskId;
   private final Supplier<List<Overlay>> networks;
-  private final Supplier<Upstream> upstream;
+  private final Supplier<UpstreamDns> upstream;
   private final Semaphore pending = new Semaphore(PENDING_MAX);
   private final Semaphore sockets = new Semaphore(SOCKETS_MAX, true);
   private final Semaphore connections = new Semaphore(SOCKETS_MAX);
@@ -73,7 +73,7 @@ public final class NameServer implements AutoCloseable {
       Namespace namespace,
       String taskId,
       Supplier<List<Overlay>> networks,
-      Supplier<Upstream> upstream)
+      Supplier<UpstreamDns> upstream)
       throws IOException {
     this.taskId = taskId;
     this.networks = networks;
@@ -151,9 +151,9 @@ public final class NameServer implements AutoCloseable {
   private void converse(SocketChannel client) throws IOException {
     try (client) {
       while (tcp.isOpen()) {
-        var bytes = Upstream.read(client.socket());
+        var bytes = UpstreamDns.read(client.socket());
         var query = parse(bytes);
-        Upstream.write(
+        UpstreamDns.write(
             client.socket(), ownAnswer(query, true).orElseGet(() -> forward(query, bytes, true)));
         LockSupport.parkNanos(1);
       }
@@ -188,7 +188,7 @@ public final class NameServer implements AutoCloseable {
     var servers = upstream.get();
     var answer = Optional.<byte[]>empty();
     try {
-      if (sockets.tryAcquire(Upstream.PATIENCE_MILLIS, TimeUnit.MILLISECONDS)) {
+      if (sockets.tryAcquire(UpstreamDns.PATIENCE_MILLIS, TimeUnit.MILLISECONDS)) {
         try {
           answer = servers.ask(bytes, stream);
         } finally {
@@ -204,7 +204,7 @@ public final class NameServer implements AutoCloseable {
   /// The code for a question that no server answered. After SERVFAIL musl waits out its whole
   /// timeout, so names that can't be expected outside the cluster don't exist: all names of a task
   /// without servers, and hosts with a single label, which systemd-resolved declines.
-  private static int failure(Record question, Upstream upstream) {
+  private static int failure(Record question, UpstreamDns upstream) {
     var isHost = question.getType() == Type.A || question.getType() == Type.AAAA;
     // The root counts as a label.
     return upstream.servers().isEmpty() || (isHost && question.getName().labels() == 2)

@@ -18,7 +18,8 @@ final class Bridges {
   }
 
   /// The managers' table with a container's bridge networks, as that container sees them.
-  static NetworkTable seenBy(Sandbox viewer, Collection<Sandbox> all, NetworkTable table) {
+  static NetworkTable seenBy(
+      NetworkSandbox viewer, Collection<NetworkSandbox> all, NetworkTable table) {
     var update = NetworkUpdate.newBuilder();
     for (var own : viewer.record().getLinksList()) {
       var network = own.getNetwork();

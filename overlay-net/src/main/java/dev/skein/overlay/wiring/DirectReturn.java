@@ -49,7 +49,7 @@ final class DirectReturn {
                   .filter(each -> !each.equals(own.get(vip)) && fitsMark(vip, each))
                   .toList();
           if (!targets.isEmpty()) {
-            served.put(vip, "direct_" + TaskRules.chain(vip));
+            served.put(vip, "direct_" + TaskNftRules.chain(vip));
             chains.put(served.get(vip), new Chain<>(null, targets, DirectReturn::choose));
           }
         });
@@ -81,7 +81,7 @@ final class DirectReturn {
   private static List<NftRule> dispatch(Map<InetAddress, String> served) {
     var rules = new ArrayList<>(List.of(ANY.notProtocol(UDP).established().accept()));
     served.forEach((vip, chain) -> rules.add(ANY.to(vip).goTo(chain)));
-    rules.add(ANY.goTo(TaskRules.REFUSE));
+    rules.add(ANY.goTo(TaskNftRules.REFUSE));
     return rules;
   }
 
@@ -112,7 +112,7 @@ final class DirectReturn {
 
   private static List<NftRule> send(Set<InetAddress> vips) {
     var rules = new ArrayList<NftRule>();
-    for (var family : TaskRules.byFamily(vips)) {
+    for (var family : TaskNftRules.byFamily(vips)) {
       var like = family.iterator().next();
       rules.add(
           ANY.toAny(family).originalDirection().setDestinationFromMark(like).setDscp(like, DSCP));

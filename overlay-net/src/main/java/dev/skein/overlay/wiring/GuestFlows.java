@@ -27,7 +27,7 @@ final class GuestFlows {
   /// Whether it is an open TCP connection whose way leads through this node or an earlier one. A
   /// UDP flow never ends, so it would depend on that node for ever.
   static boolean needsRelay(TrackedFlow flow) {
-    return (flow.getMark() == GuestRules.OUTSIDE || flow.getMark() == GuestRules.RELAYED)
+    return (flow.getMark() == GuestNftRules.OUTSIDE || flow.getMark() == GuestNftRules.RELAYED)
         && flow.getProtocol() == NftRule.TCP
         && isOpen(flow);
   }
@@ -52,7 +52,7 @@ final class GuestFlows {
             flow.toBuilder()
                 .setOriginal(seen)
                 .setReply(FlowTable.reverse(seen))
-                .setMark(GuestRules.RELAYED));
+                .setMark(GuestNftRules.RELAYED));
       } else if (flow.getMark() == 0
           && isOpen(flow)
           && (outgoing || own.contains(flow.getReply().getSource()))
@@ -75,7 +75,7 @@ final class GuestFlows {
       if (!isOpen(flow)
           || !(own.contains(original.getSource()) || own.contains(flow.getReply().getSource()))
           || !Stream.of(original, flow.getReply()).allMatch(tuple -> isValid(tuple, size))
-          || (flow.getMark() != 0 && flow.getMark() != GuestRules.RELAYED)) {
+          || (flow.getMark() != 0 && flow.getMark() != GuestNftRules.RELAYED)) {
         throw new IOException("the source has sent a connection that is not the guest's");
       }
     }
@@ -97,7 +97,7 @@ final class GuestFlows {
   }
 
   private static Set<ByteString> addresses(Guest guest) {
-    return GuestRules.addresses(guest).stream()
+    return GuestNftRules.addresses(guest).stream()
         .map(address -> ByteString.copyFrom(address.getAddress()))
         .collect(Collectors.toSet());
   }

@@ -18,7 +18,7 @@ import java.util.List;
 /// Makes a task's namespace a router for a virtual machine, with a tap device for each card.
 ///
 /// The namespace keeps the task's addresses, so it answers ARP and probes as a container's does,
-/// whatever the guest's state. The guest has the same addresses. [GuestRules] marks the packets
+/// whatever the guest's state. The guest has the same addresses. [GuestNftRules] marks the packets
 /// that are the guest's, and their routing tables come before the table of local addresses.
 final class GuestLinks {
 
@@ -89,7 +89,7 @@ final class GuestLinks {
   }
 
   /// Sets up a new namespace that has its rules, and no other links yet.
-  static void plug(Sandbox sandbox) throws IOException {
+  static void plug(NetworkSandbox sandbox) throws IOException {
     var settings = new HashMap<String, String>();
     settings.put("net.ipv4.ip_forward", "1");
     settings.put("net.ipv4.conf.all.accept_local", "1");
@@ -117,7 +117,8 @@ final class GuestLinks {
                 .formatted(isIpv4 ? card.getGateway() : IPV6_GATEWAY + "/64", tap));
         lines.add("neigh add %s lladdr %s dev %s".formatted(address, card.getMac(), tap));
         lines.add(
-            "route add %s dev %s%s table %d".formatted(address, tap, source, GuestRules.TO_GUEST));
+            "route add %s dev %s%s table %d"
+                .formatted(address, tap, source, GuestNftRules.TO_GUEST));
       }
       settings.put("net.ipv4.conf." + tap + ".proxy_arp", "1");
       settings.put("net.ipv4.neigh." + tap + ".proxy_delay", "0");
@@ -136,11 +137,11 @@ final class GuestLinks {
 
   private static List<String> routingRules() {
     var lines = new ArrayList<String>();
-    for (var mark : List.of(GuestRules.TO_GUEST, GuestRules.OUTSIDE, GuestRules.RELAYED)) {
+    for (var mark : List.of(GuestNftRules.TO_GUEST, GuestNftRules.OUTSIDE, GuestNftRules.RELAYED)) {
       lines.add("rule add priority 10 fwmark %1$d table %1$d".formatted(mark));
     }
     // Health checks, and the answers of the namespace's servers.
-    lines.add("rule add priority 20 iif lo table " + GuestRules.TO_GUEST);
+    lines.add("rule add priority 20 iif lo table " + GuestNftRules.TO_GUEST);
     lines.add("rule add priority 30 table local");
     lines.add("rule delete priority 0");
     return lines;

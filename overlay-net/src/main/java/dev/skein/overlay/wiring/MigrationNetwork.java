@@ -29,13 +29,13 @@ public final class MigrationNetwork {
   private record Probe(SocketChannel channel, int misses) {}
 
   private final Underlay node;
-  private final Fabric fabric;
+  private final NodeNetworkFabric fabric;
 
   /// Only the thread that calls [#tidy] uses this map.
   private final Map<String, Probe> probes = new HashMap<>();
 
   /// Does nothing yet.
-  public MigrationNetwork(Underlay node, Fabric fabric) {
+  public MigrationNetwork(Underlay node, NodeNetworkFabric fabric) {
     this.node = node;
     this.fabric = fabric;
   }
@@ -60,7 +60,7 @@ public final class MigrationNetwork {
       record.getGuestBuilder().setStage(Stage.STAGE_ACTIVE);
       sandbox.save(record.build());
     }
-    Switch.activate(node, sandbox);
+    SwitchNamespace.activate(node, sandbox);
   }
 
   /// Turns the task's namespace into a relay, if any connection needs one. Else leaves it as it is.
@@ -97,7 +97,7 @@ public final class MigrationNetwork {
     }
   }
 
-  private void tidy(Sandbox sandbox) throws IOException {
+  private void tidy(NetworkSandbox sandbox) throws IOException {
     var guest = sandbox.record().getGuest();
     if (!guest.hasPrevious() && !guest.hasNext()) {
       return;
@@ -105,7 +105,7 @@ public final class MigrationNetwork {
     var open = flows(sandbox).stream().filter(GuestFlows::needsRelay).toList();
     if (guest.hasNext()) {
       var last = probes.remove(sandbox.id());
-      var misses = last == null || PeerWatch.isAnswered(last.channel) ? 0 : last.misses + 1;
+      var misses = last == null || PeerLiveness.isAnswered(last.channel) ? 0 : last.misses + 1;
       if (open.isEmpty() || misses >= MISSES_MAX) {
         fabric.release(sandbox.id());
         return;
@@ -116,22 +116,22 @@ public final class MigrationNetwork {
       // Without the link this fails, and no probe takes the default route.
       channel.bind(new InetSocketAddress(relay.ownAddress(), 0)).configureBlocking(false);
       channel.connect(new InetSocketAddress(relay.farAddress(), NetworkDoctor.CLOSED_PORT));
-    } else if (open.stream().noneMatch(flow -> flow.getMark() == GuestRules.RELAYED)) {
+    } else if (open.stream().noneMatch(flow -> flow.getMark() == GuestNftRules.RELAYED)) {
       fabric.unplugPrevious(sandbox);
     }
   }
 
   /// Closes the probes. The relays go on without the daemon.
   public void close() {
-    probes.values().forEach(probe -> PeerWatch.isAnswered(probe.channel));
+    probes.values().forEach(probe -> PeerLiveness.isAnswered(probe.channel));
     probes.clear();
   }
 
-  private static List<TrackedFlow> flows(Sandbox sandbox) throws IOException {
+  private static List<TrackedFlow> flows(NetworkSandbox sandbox) throws IOException {
     return new FlowTable(sandbox.namespace()).list();
   }
 
-  private Sandbox guest(String taskId) throws IOException {
+  private NetworkSandbox guest(String taskId) throws IOException {
     return fabric
         .sandbox(taskId)
         .filter(sandbox -> sandbox.record().hasGuest())

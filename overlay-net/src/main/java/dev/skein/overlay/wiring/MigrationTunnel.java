@@ -56,7 +56,7 @@ record MigrationTunnel(String link, Guest.Relay end) {
 
   /// Makes or completes the link, and routes the relayed packets into it. It has the MTU of
   /// Ethernet whatever the path's, because open connections have agreed on their segment size.
-  void plug(Underlay node, Sandbox sandbox, int port) throws IOException {
+  void plug(Underlay node, NetworkSandbox sandbox, int port) throws IOException {
     var namespace = sandbox.namespace();
     var own = ownAddress();
     var far = farAddress();
@@ -83,8 +83,8 @@ record MigrationTunnel(String link, Guest.Relay end) {
             "link set %s address %s up".formatted(link, IpArguments.mac(own)),
             "neigh replace %s lladdr %s dev %s".formatted(far, IpArguments.mac(far), link),
             link.equals(NEXT)
-                ? "route replace %s via %s table %d".formatted(guest, far, GuestRules.TO_GUEST)
-                : "route replace default via %s table %d".formatted(far, GuestRules.RELAYED)));
+                ? "route replace %s via %s table %d".formatted(guest, far, GuestNftRules.TO_GUEST)
+                : "route replace default via %s table %d".formatted(far, GuestNftRules.RELAYED)));
   }
 
   /// Between nodes that share a kernel, VXLAN hands a packet over with the sender's route and

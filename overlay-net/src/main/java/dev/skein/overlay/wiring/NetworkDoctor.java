@@ -42,7 +42,7 @@ public final class NetworkDoctor {
   }
 
   /// Runs all checks. A node that does not answer costs three seconds.
-  public Diagnosis examine(KernelSupport support, Fabric fabric) {
+  public Diagnosis examine(KernelSupport support, NodeNetworkFabric fabric) {
     var diagnosis = Diagnosis.newBuilder();
     diagnosis.addFindings(
         finding(
@@ -84,7 +84,7 @@ public final class NetworkDoctor {
             peer == null ? endpoint.getNodeId() : peer.getHostname(), endpoint.getNodeAddr());
   }
 
-  private Finding probe(String check, Sandbox from, Network network, NetworkEndpoint to) {
+  private Finding probe(String check, NetworkSandbox from, Network network, NetworkEndpoint to) {
     try {
       var mtu = node.mtu(network);
       return finding(
@@ -94,7 +94,7 @@ public final class NetworkDoctor {
     }
   }
 
-  private Optional<String> fault(Sandbox from, Network network, NetworkEndpoint to, int mtu)
+  private Optional<String> fault(NetworkSandbox from, Network network, NetworkEndpoint to, int mtu)
       throws IOException {
     if (!IpArguments.family(IpArguments.address(to.getNodeAddr()))
         .equals(IpArguments.family(node.dataAddress()))) {
@@ -128,7 +128,7 @@ public final class NetworkDoctor {
                 .formatted(mtu, Networks.MTU_OPTION));
   }
 
-  private static boolean answers(Sandbox from, InetSocketAddress target, int bytes)
+  private static boolean answers(NetworkSandbox from, InetSocketAddress target, int bytes)
       throws IOException {
     for (var i = 0; i < TRIES; i++) {
       try (DatagramChannel channel = from.namespace().call(DatagramChannel::open)) {

@@ -36,7 +36,7 @@ final class ReturnPath {
   private ReturnPath() {}
 
   /// Adds the route that marked answers take. Does nothing without the uplink.
-  static void route(Sandbox sandbox) throws IOException {
+  static void route(NetworkSandbox sandbox) throws IOException {
     if (subnets(sandbox.record()).isEmpty() && !sandbox.record().hasGuest()) {
       return;
     }
@@ -50,7 +50,7 @@ final class ReturnPath {
     }
   }
 
-  /// The chains in the task's namespace; none if the task needs none, or has [GuestRules].
+  /// The chains in the task's namespace; none if the task needs none, or has [GuestNftRules].
   static Map<String, Chain<?>> inTask(SandboxRecord task) {
     return subnets(task).isEmpty() || task.hasGuest()
         ? Map.of()

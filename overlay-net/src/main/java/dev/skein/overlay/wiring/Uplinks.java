@@ -108,7 +108,7 @@ public final class Uplinks {
   }
 
   /// Makes or completes the task's uplink.
-  void plug(Sandbox sandbox) throws IOException {
+  void plug(NetworkSandbox sandbox) throws IOException {
     var record = sandbox.record();
     var outer = PREFIX + record.getUplink();
     var inner = innerName(record);

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// namespace, where its socket stays, and moved into the switch. There each node has its data
 /// address once more. The private key is only in memory and in the link.
 ///
-/// [#publicKey] is thread-safe; the rest belongs to [Fabric].
+/// [#publicKey] is thread-safe; the rest belongs to [NodeNetworkFabric].
 final class WireGuard {
 
   private static final int KEY_BYTES = 32;
@@ -48,7 +48,7 @@ final class WireGuard {
   WireGuard(Underlay node, String program) {
     this.node = node;
     this.program = program;
-    namespace = Switch.namespace(node);
+    namespace = SwitchNamespace.namespace(node);
     rules = new StaticNftTable(namespace, "skein");
   }
 

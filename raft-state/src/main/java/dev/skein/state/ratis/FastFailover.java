@@ -91,7 +91,7 @@ final class FastFailover implements ServerInterceptor {
       if (member != null) {
         RaftPeer leader = member.getRaftConf().getPeer(member.getInfo().getLeaderId());
         if (leader != null) {
-          replace(member, Membership.member(leader));
+          replace(member, RaftMembership.member(leader));
         }
       }
     } while (!brokenStreams.compareAndSet(seen, 0));
@@ -142,7 +142,7 @@ final class FastFailover implements ServerInterceptor {
   private static boolean vacate(RaftServer.Division member, RaftMember leader, boolean stand) {
     synchronized (member) { // Ratis changes roles under this lock.
       DivisionInfo info = member.getInfo();
-      String known = Membership.name(info.getLeaderId());
+      String known = RaftMembership.name(info.getLeaderId());
       if (!info.isAlive() || (known != null && !known.equals(leader.id()))) {
         return false;
       }

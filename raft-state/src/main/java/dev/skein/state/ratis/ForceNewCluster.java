@@ -24,7 +24,7 @@ final class ForceNewCluster {
   /// Rewrites Ratis' configuration file at an index above any configuration in the log, so that it
   /// wins over those. Entries that had no quorum yet become committed.
   static void rewrite(Path root, RaftMember self) throws IOException {
-    StateDirectory directory = StateDirectory.read(root);
+    RaftDirectory directory = RaftDirectory.read(root);
     if (!directory.memberId().equals(self.id())) {
       throw new RaftStorageException(
           root, "belongs to member " + directory.memberId() + ", not " + self.id(), null);
@@ -36,7 +36,7 @@ final class ForceNewCluster {
       if (lock == null) {
         throw new RaftStorageException(root, "is in use; stop that manager first", null);
       }
-      LogInspection.Contents contents = LogInspection.salvage(directory);
+      RaftLogCheck.Contents contents = RaftLogCheck.salvage(directory);
       long index = Math.max(contents.lastIndex(), contents.configurationIndex() + 1);
       writeSoleMember(directory, self, contents.lastTerm(), index);
       repairBallot(directory.metadata(), contents.lastTerm());
@@ -48,7 +48,7 @@ final class ForceNewCluster {
   }
 
   /// Writes Ratis' configuration file.
-  static void writeSoleMember(StateDirectory directory, RaftMember self, long term, long index)
+  static void writeSoleMember(RaftDirectory directory, RaftMember self, long term, long index)
       throws IOException {
     LogEntryProto configuration =
         LogEntryProto.newBuilder()

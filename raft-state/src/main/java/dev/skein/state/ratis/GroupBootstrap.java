@@ -19,7 +19,7 @@ public final class GroupBootstrap {
   /// @param index the state's; the first entry gets the next one
   public static void create(RaftConfig config, Sealer sealer, long index, StateSnapshot state)
       throws IOException {
-    StateDirectory directory = StateDirectory.open(config);
+    RaftDirectory directory = RaftDirectory.open(config);
     DurableFile.createDirectories(directory.snapshots());
     DurableFile.createDirectories(directory.current());
     var _ =

@@ -3,7 +3,7 @@ package dev.skein.state.ratis;
 import dev.skein.state.StoreException;
 import dev.skein.state.StoreException.TooLargeException;
 import dev.skein.state.StoreException.UnavailableException;
-import dev.skein.state.ratis.Batch.Proposal;
+import dev.skein.state.ratis.ProposalBatch.Proposal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -32,7 +32,7 @@ final class GroupCommit {
     Readiness readiness();
 
     /// Hands over an entry. Must lead to exactly one call of [GroupCommit#finished] for it.
-    void append(Batch batch);
+    void append(ProposalBatch batch);
   }
 
   /// Whether the log takes entries.
@@ -51,7 +51,7 @@ final class GroupCommit {
   private final Object lock = new Object();
   // All guarded by lock.
   private final Deque<Proposal> waiting = new ArrayDeque<>();
-  private final Set<Batch> inFlight = new HashSet<>();
+  private final Set<ProposalBatch> inFlight = new HashSet<>();
   private int proposals;
   private long bytes;
   private @Nullable StoreException closed;
@@ -90,7 +90,7 @@ final class GroupCommit {
   /// Completes the proposals of an applied entry.
   ///
   /// @param results one for each record
-  void applied(Batch batch, long index, List<?> results) {
+  void applied(ProposalBatch batch, long index, List<?> results) {
     completions.execute(
         () -> {
           int next = 0;
@@ -102,7 +102,7 @@ final class GroupCommit {
   }
 
   /// An entry is no longer in flight; its proposals fail unless they were applied.
-  void finished(Batch batch, @Nullable Throwable failure) {
+  void finished(ProposalBatch batch, @Nullable Throwable failure) {
     synchronized (lock) {
       if (!inFlight.remove(batch)) {
         return;
@@ -124,7 +124,7 @@ final class GroupCommit {
     }
     int seen = 1;
     do {
-      for (Batch batch = next(); batch != null; batch = next()) {
+      for (ProposalBatch batch = next(); batch != null; batch = next()) {
         log.append(batch);
       }
       seen = drainRequests.addAndGet(-seen);
@@ -141,9 +141,9 @@ final class GroupCommit {
         release(proposal);
         unsent.add(proposal);
       }
-      Iterator<Batch> flying = inFlight.iterator();
+      Iterator<ProposalBatch> flying = inFlight.iterator();
       while (flying.hasNext()) {
-        Batch batch = flying.next();
+        ProposalBatch batch = flying.next();
         boolean over = true;
         for (Proposal proposal : batch.proposals()) {
           if (proposal.deadlineNanos - nowNanos > 0) {
@@ -182,7 +182,7 @@ final class GroupCommit {
     fail(unknown, new UnavailableException(reason, null, true));
   }
 
-  private @Nullable Batch next() {
+  private @Nullable ProposalBatch next() {
     Readiness readiness = log.readiness();
     List<Proposal> refused;
     synchronized (lock) {
@@ -196,7 +196,7 @@ final class GroupCommit {
       } else if (readiness == Readiness.SOON || !mayFollow()) {
         return null;
       } else {
-        Batch batch = take();
+        ProposalBatch batch = take();
         inFlight.add(batch);
         return batch;
       }
@@ -215,7 +215,7 @@ final class GroupCommit {
             || bytes >= RaftLimits.ENTRIES_IN_FLIGHT_MAX * RaftLimits.ENTRY_BYTES_TARGET);
   }
 
-  private Batch take() {
+  private ProposalBatch take() {
     List<Proposal> taken = new ArrayList<>();
     long size = 0;
     while (!waiting.isEmpty() && taken.size() < RaftLimits.ENTRY_RECORDS_MAX) {
@@ -226,7 +226,7 @@ final class GroupCommit {
       size = grown;
       taken.add(waiting.removeFirst());
     }
-    return new Batch(taken);
+    return new ProposalBatch(taken);
   }
 
   private @Nullable StoreException overload(Proposal proposal) {
@@ -246,7 +246,7 @@ final class GroupCommit {
     bytes -= proposal.bytes();
   }
 
-  private StoreException outcome(Batch batch, Throwable failure) {
+  private StoreException outcome(ProposalBatch batch, Throwable failure) {
     if (batch.appended()) {
       return new UnavailableException(
           "leadership was lost before the change was acknowledged; it may still take effect",

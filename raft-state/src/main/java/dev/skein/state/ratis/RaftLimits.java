@@ -45,7 +45,7 @@ public final class RaftLimits {
   /// disk.
   static final Duration CLOSING_MAX = Duration.ofMinutes(2);
 
-  /// Interval between checks by [MemberWatch].
+  /// Interval between checks by [RaftHealthWatch].
   static final Duration WATCH_INTERVAL = Duration.ofMillis(50);
 
   /// A member counts as reachable when it answered within this.

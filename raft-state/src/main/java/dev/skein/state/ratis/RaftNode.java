@@ -45,7 +45,7 @@ public final class RaftNode implements AutoCloseable {
 
   private final RaftConfig config;
   private final LongSupplier nanoTime;
-  private final Leadership leadership;
+  private final LeadershipTracker leadership;
   private final GroupCommit commit;
   private final SealedStateMachine machine;
   private final ExecutorService completions;
@@ -53,9 +53,9 @@ public final class RaftNode implements AutoCloseable {
 
   // Set by start, in this order.
   private volatile @Nullable RatisServer server;
-  private volatile @Nullable Membership membership;
+  private volatile @Nullable RaftMembership membership;
   private volatile RaftServer.@Nullable Division division;
-  private volatile @Nullable MemberWatch watch;
+  private volatile @Nullable RaftHealthWatch watch;
   private volatile boolean closed;
   private volatile boolean failed;
 
@@ -78,7 +78,7 @@ public final class RaftNode implements AutoCloseable {
     this.completions =
         Executors.newSingleThreadExecutor(
             Thread.ofPlatform().daemon().name("raft-results-" + id).factory());
-    this.leadership = new Leadership(listener, id, this::leads);
+    this.leadership = new LeadershipTracker(listener, id, this::leads);
     this.commit = new GroupCommit(new EntryLog(), this::notLeader, this::complete);
     this.reads =
         new ReadIndex(
@@ -108,12 +108,12 @@ public final class RaftNode implements AutoCloseable {
       close();
       throw e;
     }
-    Membership known = new Membership(started, this::notLeader);
+    RaftMembership known = new RaftMembership(started, this::notLeader);
     membership = known;
     division = started;
     leadership.members(started.getRaftConf().getLogEntryIndex(), members());
-    MemberWatch looking =
-        new MemberWatch(
+    RaftHealthWatch looking =
+        new RaftHealthWatch(
             opened, known, leadership, commit, config.timing().proposal(), nanoTime, this::fail);
     watch = looking;
     looking.start();
@@ -160,7 +160,7 @@ public final class RaftNode implements AutoCloseable {
     RaftServer.Division running = division;
     return running == null
         ? Optional.empty()
-        : Optional.ofNullable(Membership.name(running.getInfo().getLeaderId()));
+        : Optional.ofNullable(RaftMembership.name(running.getInfo().getLeaderId()));
   }
 
   /// The current term, 0 before the first election.
@@ -198,33 +198,33 @@ public final class RaftNode implements AutoCloseable {
 
   /// The members of the current configuration.
   public List<RaftMember> members() {
-    Membership known = membership;
+    RaftMembership known = membership;
     return known == null ? List.of() : known.members();
   }
 
   /// The members and their status.
   public List<PeerStatus> peers() {
-    Membership known = membership;
+    RaftMembership known = membership;
     return known == null ? List.of() : known.peers();
   }
 
   /// Adds a member that was started with an empty bootstrap list; completes when it has caught up
   /// and votes. Leader only; one change at a time.
   public CompletableFuture<Void> addPeer(RaftMember member) {
-    Membership known = membership;
+    RaftMembership known = membership;
     return known == null ? CompletableFuture.failedFuture(notLeader()) : known.add(member);
   }
 
   /// Removes a member, this one included. Refused when the remaining members that answer would be
   /// no quorum. Leader only; one change at a time.
   public CompletableFuture<Void> removePeer(String id) {
-    Membership known = membership;
+    RaftMembership known = membership;
     return known == null ? CompletableFuture.failedFuture(notLeader()) : known.remove(id);
   }
 
   /// Hands leadership to another member. Leader only.
   public CompletableFuture<Void> transferLeadership(String id) {
-    Membership known = membership;
+    RaftMembership known = membership;
     return known == null
         ? CompletableFuture.failedFuture(notLeader())
         : known.transfer(id, config.timing().proposal());
@@ -240,7 +240,7 @@ public final class RaftNode implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    MemberWatch looking = watch;
+    RaftHealthWatch looking = watch;
     if (looking != null) {
       looking.close();
     }
@@ -288,7 +288,7 @@ public final class RaftNode implements AutoCloseable {
     List<Set<RaftMember>> voters =
         Stream.of(configuration.getCurrentPeers(), configuration.getPreviousPeers())
             .filter(peers -> !peers.isEmpty())
-            .map(peers -> peers.stream().map(Membership::member).collect(Collectors.toSet()))
+            .map(peers -> peers.stream().map(RaftMembership::member).collect(Collectors.toSet()))
             .toList();
     return new ReadIndex.Leading(term, config.self().id(), voters);
   }
@@ -344,7 +344,7 @@ public final class RaftNode implements AutoCloseable {
     }
 
     @Override
-    public void append(Batch batch) {
+    public void append(ProposalBatch batch) {
       RaftServer.Division running = division;
       if (running == null) {
         commit.finished(batch, notLeader());
@@ -388,7 +388,7 @@ public final class RaftNode implements AutoCloseable {
   /// Passes on the state machine's events.
   private final class Notices implements SealedStateMachine.Events {
     @Override
-    public void applied(Batch batch, long index, List<?> results) {
+    public void applied(ProposalBatch batch, long index, List<?> results) {
       commit.applied(batch, index, results);
     }
 

@@ -2,7 +2,7 @@ package dev.skein.state.ratis;
 
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
@@ -38,7 +38,7 @@ public final class RaftStore implements ClusterStore {
 
   @Override
   public CompletableFuture<Long> propose(ChangeSet changes) {
-    var set = changes.toBuilder().setFeatureLevel(Features.PROGRAM).build();
+    var set = changes.toBuilder().setFeatureLevel(FeatureLevels.PROGRAM).build();
     try {
       ChangeSets.requireWithinLimits(set);
     } catch (StoreException.TooLargeException tooLarge) {

@@ -29,7 +29,7 @@ final class RatisServer implements AutoCloseable {
 
   private final RaftConfig config;
   private final RaftPeerId self;
-  private final StateDirectory directory;
+  private final RaftDirectory directory;
   private final TermService terms;
   private final DurabilityMark mark;
   private final VoteDurability votes;
@@ -46,8 +46,8 @@ final class RatisServer implements AutoCloseable {
       throws IOException {
     this.config = config;
     self = RaftPeerId.valueOf(config.self().id());
-    directory = StateDirectory.open(config);
-    LogInspection.check(directory);
+    directory = RaftDirectory.open(config);
+    RaftLogCheck.check(directory);
     terms =
         new TermService(
             config.self().id(), () -> division, RatisSettings.tls(config.tls()), nanoTime);
@@ -65,8 +65,8 @@ final class RatisServer implements AutoCloseable {
   RaftServer.Division start(SealedStateMachine machine) throws IOException {
     keepProcessAlive();
     RaftGroupId group = RaftGroupId.valueOf(directory.groupId());
-    List<RaftPeer> bootstrap = directory.bootstrap().stream().map(Membership::peer).toList();
-    PeerServices peers = new PeerServices(votes, machine, terms, config.tls(), acceptor);
+    List<RaftPeer> bootstrap = directory.bootstrap().stream().map(RaftMembership::peer).toList();
+    RaftPortGuard peers = new RaftPortGuard(votes, machine, terms, config.tls(), acceptor);
     FastFailover failover = new FastFailover(() -> division, this::reconnect, config.timing());
     GrpcServices.Customizer services =
         (builder, types) -> peers.customize(builder.intercept(failover), types);

@@ -18,14 +18,14 @@ import org.jspecify.annotations.Nullable;
 final class RatisSettings {
   static {
     // A resumed session counts with the certificate that it began with, whose root may be gone:
-    // PeerServices would refuse every new connection.
+    // RaftPortGuard would refuse every new connection.
     System.setProperty(
         "org.apache.ratis.thirdparty.io.netty.handler.ssl.openssl.sessionCacheClient", "false");
   }
 
   private RatisSettings() {}
 
-  static RaftProperties properties(RaftConfig config, StateDirectory directory) {
+  static RaftProperties properties(RaftConfig config, RaftDirectory directory) {
     RaftProperties p = new RaftProperties();
     // Every directory explicitly: one default is under the system's temporary directory.
     RaftServerConfigKeys.setStorageDir(p, List.of(directory.raft().toFile()));

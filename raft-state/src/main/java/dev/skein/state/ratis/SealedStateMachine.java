@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
 final class SealedStateMachine extends BaseStateMachine {
   /// Events for the node. Called on Ratis' threads.
   interface Events {
-    void applied(Batch batch, long index, List<?> results);
+    void applied(ProposalBatch batch, long index, List<?> results);
 
     /// An entry is committed, stored here and applied.
     void stored(long index);
@@ -196,13 +196,13 @@ final class SealedStateMachine extends BaseStateMachine {
   public TransactionContext startTransaction(RaftClientRequest request) {
     TransactionContext.Builder context =
         TransactionContext.newBuilder().setStateMachine(this).setClientRequest(request);
-    if (!(request.getMessage() instanceof Batch batch)) {
+    if (!(request.getMessage() instanceof ProposalBatch batch)) {
       return context
           .setLogData(ByteString.EMPTY)
           .build()
           .setException(new IOException("only this process may propose"));
     }
-    byte[] sealed = sealer.seal(Sealer.Kind.LOG_ENTRY, Batch.encode(batch.records()));
+    byte[] sealed = sealer.seal(Sealer.Kind.LOG_ENTRY, ProposalBatch.encode(batch.records()));
     return context
         .setLogData(UnsafeByteOperations.unsafeWrap(sealed))
         .setStateMachineContext(batch)
@@ -211,7 +211,7 @@ final class SealedStateMachine extends BaseStateMachine {
 
   @Override
   public TransactionContext preAppendTransaction(TransactionContext transaction) {
-    if (transaction.getStateMachineContext() instanceof Batch batch) {
+    if (transaction.getStateMachineContext() instanceof ProposalBatch batch) {
       batch.markAppended();
     }
     return transaction;
@@ -223,11 +223,12 @@ final class SealedStateMachine extends BaseStateMachine {
     long index = entry.getIndex();
     try {
       ByteString data = entry.getStateMachineLogEntry().getLogData();
-      Batch own = transaction.getStateMachineContext() instanceof Batch batch ? batch : null;
+      ProposalBatch own =
+          transaction.getStateMachineContext() instanceof ProposalBatch batch ? batch : null;
       List<byte[]> records =
           own != null
               ? own.records()
-              : Batch.decode(sealer.open(Sealer.Kind.LOG_ENTRY, data.toByteArray()));
+              : ProposalBatch.decode(sealer.open(Sealer.Kind.LOG_ENTRY, data.toByteArray()));
       List<?> results = List.of();
       if (records.isEmpty()) {
         machine.advance(index);

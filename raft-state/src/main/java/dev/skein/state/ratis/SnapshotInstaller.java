@@ -66,7 +66,7 @@ final class SnapshotInstaller {
   /// member's directory.
   ///
   /// @throws IOException if the disk fails
-  static void recover(StateDirectory directory) throws IOException {
+  static void recover(RaftDirectory directory) throws IOException {
     Path group = directory.group();
     if (!Files.isDirectory(group)) {
       return;

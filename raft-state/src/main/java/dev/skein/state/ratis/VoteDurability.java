@@ -19,7 +19,7 @@ import org.apache.ratis.util.CodeInjectionForTesting;
 ///
 /// Ratis writes term and vote by fsync and rename but does not fsync the directory, so a power cut
 /// can bring an older vote back and let a member vote twice in a term. A vote counts once another
-/// member learns of it, by one of two messages: the answer to a vote request ([PeerServices] calls
+/// member learns of it, by one of two messages: the answer to a vote request ([RaftPortGuard] calls
 /// [#sync] before sending it) or the candidate's own request (Ratis first runs the code injected at
 /// its sending point). A sole voter sends neither, and no other member can contradict it. Works on
 /// every file system, unlike the `dirsync` inode flag. Thread-safe.
@@ -66,7 +66,7 @@ final class VoteDurability implements AutoCloseable {
     }
     try {
       // Read first: a later write may not be durable yet.
-      Path metadata = directory.resolve(StateDirectory.METADATA);
+      Path metadata = directory.resolve(RaftDirectory.METADATA);
       StoredVote ballot = Files.exists(metadata) ? StoredVote.read(metadata) : StoredVote.NONE;
       DurableFile.sync(directory);
       mark.ballot(ballot);

@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 final class GroupCommitTest {
-  private final ArrayDeque<Batch> entries = new ArrayDeque<>();
+  private final ArrayDeque<ProposalBatch> entries = new ArrayDeque<>();
   private GroupCommit.Readiness readiness = GroupCommit.Readiness.READY;
   private final GroupCommit commit =
       new GroupCommit(
@@ -19,7 +19,7 @@ final class GroupCommitTest {
             }
 
             @Override
-            public void append(Batch batch) {
+            public void append(ProposalBatch batch) {
               entries.add(batch);
             }
           },

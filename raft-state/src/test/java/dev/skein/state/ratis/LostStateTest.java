@@ -97,7 +97,7 @@ final class LostStateTest {
       Files.delete(find(root, "raft-meta"));
       assertThat(starts(cluster, member, root)).isFalse();
 
-      StoredState.forceNewCluster(cluster.directory("m1"), member);
+      OfflineRaftState.forceNewCluster(cluster.directory("m1"), member);
       Member back = cluster.start(member, List.of());
       cluster.put("new", "1");
       assertThat(back.machine.values()).hasSize(WRITES + 1).containsKey("a0").containsKey("new");
@@ -105,7 +105,7 @@ final class LostStateTest {
 
       Path closed = find(root, "log_0");
       damage(closed, Damage.TRUNCATED, root);
-      StoredState.forceNewCluster(cluster.directory("m1"), member);
+      OfflineRaftState.forceNewCluster(cluster.directory("m1"), member);
       Member again = cluster.start(member, List.of());
       cluster.put("newer", "1");
       assertThat(again.machine.values()).containsKey("a0").doesNotContainKey("new");

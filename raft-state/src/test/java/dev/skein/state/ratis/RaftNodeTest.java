@@ -442,7 +442,7 @@ final class RaftNodeTest {
       cluster.stopAll();
       Member survivor = cluster.members.values().iterator().next();
       cluster.members.clear();
-      StoredState.forceNewCluster(cluster.directory(survivor.id.id()), survivor.id);
+      OfflineRaftState.forceNewCluster(cluster.directory(survivor.id.id()), survivor.id);
       Member alone = cluster.start(survivor.id, List.of());
       cluster.put("after", "1");
       assertThat(alone.machine.values()).hasSize(31);
@@ -460,7 +460,7 @@ final class RaftNodeTest {
     try (TestCluster cluster = TestCluster.of(1, root)) {
       Member only = cluster.awaitLeader();
       assertThatThrownBy(
-              () -> StoredState.forceNewCluster(cluster.directory(only.id.id()), only.id))
+              () -> OfflineRaftState.forceNewCluster(cluster.directory(only.id.id()), only.id))
           .isInstanceOf(RaftStorageException.class)
           .hasMessageContaining("in use");
     }

@@ -78,7 +78,7 @@ final class RaftSecurityTest {
       cluster.put("a", "1");
       RaftMember member = cluster.awaitLeader().id;
       RaftGroupId group =
-          RaftGroupId.valueOf(StateDirectory.read(cluster.directory("m1")).groupId());
+          RaftGroupId.valueOf(RaftDirectory.read(cluster.directory("m1")).groupId());
       Parameters parameters = new Parameters();
       GrpcConfigKeys.TLS.setConf(
           parameters,
@@ -91,7 +91,7 @@ final class RaftSecurityTest {
       // On a busy machine, the first handshake may take longer than the default of 3 s.
       RaftProperties patient = new RaftProperties();
       patient.set(RaftClientConfigKeys.Rpc.REQUEST_TIMEOUT_KEY, "60s");
-      RaftPeer peer = Membership.peer(member);
+      RaftPeer peer = RaftMembership.peer(member);
       try (RaftClient client =
           RaftClient.newBuilder()
               .setRaftGroup(RaftGroup.valueOf(group, List.of(peer)))

@@ -12,8 +12,8 @@ import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.Commit;
-import dev.skein.state.Limits;
 import dev.skein.state.SnapshotCodec;
+import dev.skein.state.StateLimits;
 import dev.skein.state.StoreException;
 import dev.skein.state.seal.Keyring;
 import java.io.IOException;
@@ -100,7 +100,7 @@ class RaftStoreTest {
         .isInstanceOf(StoreException.ConflictException.class)
         .hasMessage("node n1 already exists");
     var large = node("n2").toBuilder();
-    large.getSpecBuilder().putLabels("l", "x".repeat(Limits.BYTES_PER_OBJECT));
+    large.getSpecBuilder().putLabels("l", "x".repeat(StateLimits.BYTES_PER_OBJECT));
     assertThatThrownBy(() -> commit(leader, set(ChangeSets.create(large.build()))))
         .isInstanceOf(StoreException.TooLargeException.class);
     var follower =

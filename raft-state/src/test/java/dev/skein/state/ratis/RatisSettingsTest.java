@@ -20,7 +20,7 @@ final class RatisSettingsTest {
     RaftMember member = new RaftMember("m1", "127.0.0.1", 4242);
     try (TestCluster cluster = new TestCluster(root, "c1")) {
       RaftConfig config = cluster.config(member, List.of(member));
-      RaftProperties used = RatisSettings.properties(config, StateDirectory.open(config));
+      RaftProperties used = RatisSettings.properties(config, RaftDirectory.open(config));
       assertThat(Log.asyncFlushEnabled(used)).isFalse();
       assertThat(Log.unsafeFlushEnabled(used)).isFalse();
       assertThat(Log.corruptionPolicy(used)).isEqualTo(Log.CorruptionPolicy.EXCEPTION);

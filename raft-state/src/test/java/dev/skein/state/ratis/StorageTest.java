@@ -53,12 +53,12 @@ final class StorageTest {
       cluster.put("log", "2");
 
       RegisterStateMachine running = new RegisterStateMachine();
-      StoredState.readStored(cluster.directory(only.id.id()), running, cluster.keyring);
+      OfflineRaftState.readStored(cluster.directory(only.id.id()), running, cluster.keyring);
       assertThat(running.values()).isEqualTo(Map.of("snapshot", "1", "log", "2"));
 
       cluster.stopAll();
       RegisterStateMachine stopped = new RegisterStateMachine();
-      StoredState.readStored(cluster.directory(only.id.id()), stopped, cluster.keyring);
+      OfflineRaftState.readStored(cluster.directory(only.id.id()), stopped, cluster.keyring);
       assertThat(stopped.values()).isEqualTo(running.values());
     }
   }
@@ -207,15 +207,15 @@ final class StorageTest {
   @Test
   void aWipedDirectoryIsTold() throws Exception {
     Path directory = root.resolve("m1");
-    assertThat(StoredState.hasState(directory)).isFalse();
+    assertThat(OfflineRaftState.hasState(directory)).isFalse();
     RaftMember member = writeAndStop(1);
-    assertThat(StoredState.hasState(directory)).isTrue();
+    assertThat(OfflineRaftState.hasState(directory)).isTrue();
     FileUtils.deleteFully(directory.resolve("raft"));
-    assertThat(StoredState.hasState(directory)).isFalse();
+    assertThat(OfflineRaftState.hasState(directory)).isFalse();
     // A started member that never heard of others has not voted, and may continue.
     try (TestCluster cluster = new TestCluster(root.resolve("joining"), "c1")) {
       cluster.start(member, List.of());
-      assertThat(StoredState.hasState(cluster.directory("m1"))).isTrue();
+      assertThat(OfflineRaftState.hasState(cluster.directory("m1"))).isTrue();
     }
   }
 

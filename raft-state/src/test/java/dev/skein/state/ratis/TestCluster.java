@@ -241,7 +241,7 @@ final class TestCluster implements AutoCloseable {
 
   private long latestSnapshot(Member member) {
     try {
-      return SnapshotFiles.latest(StateDirectory.read(directory(member.id.id())).snapshots())
+      return SnapshotFiles.latest(RaftDirectory.read(directory(member.id.id())).snapshots())
           .getIndex();
     } catch (IOException e) {
       throw new UncheckedIOException(e);

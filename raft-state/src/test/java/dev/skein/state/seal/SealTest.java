@@ -127,20 +127,20 @@ final class SealTest {
   void theKeyFileOpensOnlyWithItsWrappingKey() throws Exception {
     WrappingKey local = WrappingKey.localFile(directory.resolve("kek"), random);
     Path file = directory.resolve("keys");
-    KeyFile.save(file, keyring, local, random);
+    DataKeyFile.save(file, keyring, local, random);
     Keyring loaded =
-        KeyFile.load(file, WrappingKey.localFile(directory.resolve("kek"), random), random);
+        DataKeyFile.load(file, WrappingKey.localFile(directory.resolve("kek"), random), random);
     assertThat(loaded.activeId()).isEqualTo(1);
     byte[] sealed = sealer.seal(Sealer.Kind.LOG_ENTRY, new byte[] {7});
     assertThat(new Sealer(loaded, random).open(Sealer.Kind.LOG_ENTRY, sealed)).containsExactly(7);
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
         .isEqualTo("rw-------");
     WrappingKey other = WrappingKey.localFile(directory.resolve("other"), random);
-    assertThatThrownBy(() -> KeyFile.load(file, other, random))
+    assertThatThrownBy(() -> DataKeyFile.load(file, other, random))
         .isInstanceOf(SealException.class)
         .hasMessageContaining(file.toString());
     Files.writeString(file, "skein-keys 2\n");
-    assertThatThrownBy(() -> KeyFile.load(file, local, random))
+    assertThatThrownBy(() -> DataKeyFile.load(file, local, random))
         .hasMessageContaining("newer program");
   }
 

@@ -23,7 +23,7 @@ public final class SteppedMesh implements AutoCloseable {
   private final Clock clock = new Clock();
   private final ManualIoEventLoop io =
       new ManualIoEventLoop(null, Thread.currentThread(), EpollIoHandler.newFactory(), clock);
-  private final Quota quota = new Quota(Integer.MAX_VALUE);
+  private final ClientQuota quota = new ClientQuota(Integer.MAX_VALUE);
   private final HttpLoop loop;
   private final HttpListener listener;
 

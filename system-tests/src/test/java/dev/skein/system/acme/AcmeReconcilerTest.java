@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.net.httpserver.HttpServer;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.route.acme.AcmeReconciler;
-import dev.skein.model.Features;
-import dev.skein.model.Proxies;
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.OutboundProxies;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.Certificate;
@@ -47,7 +47,7 @@ class AcmeReconcilerTest {
   private final Map<String, String> answers = new ConcurrentHashMap<>();
   private volatile Duration ahead = Duration.ZERO;
   private final AcmeReconciler duty =
-      new AcmeReconciler(store, (_, _) -> confirm(), new Proxies(Map.of()), this::now);
+      new AcmeReconciler(store, (_, _) -> confirm(), new OutboundProxies(Map.of()), this::now);
   private HttpServer node;
   private Pebble pebble;
 
@@ -66,7 +66,7 @@ class AcmeReconcilerTest {
     node.start();
     pebble = new Pebble(directory, node.getAddress().getPort(), Duration.ofDays(90));
     pebble.point(SHOP, "127.0.0.1");
-    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM);
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
     cluster
         .getSpecBuilder()
         .getRoutingBuilder()

@@ -1,6 +1,6 @@
 package dev.skein.system.client;
 
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
@@ -26,7 +26,7 @@ public final class DockerSwarm implements AutoCloseable {
     this.directory = Files.createDirectories(directory);
     Programs.output("ip", "netns", "add", namespace);
     Programs.output("ip", "-n", namespace, "link", "set", "lo", "up");
-    var command = new ArrayList<>(Isolation.inside(namespace));
+    var command = new ArrayList<>(NodeIsolation.inside(namespace));
     command.add(Launcher.script().resolveSibling("bench/dockerd").toString());
     command.addAll(List.of("daemon", "--socket", socket(), "--data-root", directory.toString()));
     command.addAll(List.of("--hostname", "swarm"));

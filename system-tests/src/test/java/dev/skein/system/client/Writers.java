@@ -2,7 +2,7 @@ package dev.skein.system.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.TestNode;
 import java.io.IOException;
@@ -45,7 +45,7 @@ public final class Writers implements AutoCloseable {
     for (var i = 0; i < count; i++) {
       var name = "w-" + i;
       try (var client = managers.getFirst().client()) {
-        client.post("/services/create", ProcessService.counter(name, 0));
+        client.post("/services/create", ProcessServiceSpec.counter(name, 0));
       }
       writers.acknowledged.put(name, 0L);
       var first = i;
@@ -79,7 +79,7 @@ public final class Writers implements AutoCloseable {
     var version = service.getAsJsonObject("Version").get("Index").getAsLong();
     var next = n + 1;
     client.post(
-        "/services/" + name + "/update?version=" + version, ProcessService.counter(name, next));
+        "/services/" + name + "/update?version=" + version, ProcessServiceSpec.counter(name, next));
     acknowledged.put(name, next);
     total.incrementAndGet();
     var now = System.nanoTime();

@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.member.ca.CertificateBundle;
-import dev.skein.manager.member.ca.CertificateFile;
+import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.member.ca.PemChainReader;
 import dev.skein.proto.v1.RouteAuthority;
 import dev.skein.proto.v1.RouteTls;
 import java.security.SecureRandom;
@@ -20,9 +20,9 @@ import net.jqwik.api.Arbitrary;
 class CertificateFilePropertyTest extends ParserProperties {
 
   private static final SecureRandom RANDOM = new SecureRandom();
-  private static final RouteAuthority ROOT = RouteIssuer.create("c", Instant.EPOCH, RANDOM);
+  private static final RouteAuthority ROOT = InternalRouteCa.create("c", Instant.EPOCH, RANDOM);
   private static final CertificateBundle OWN =
-      new RouteIssuer(ROOT, RANDOM).issue("a.test", Instant.EPOCH);
+      new InternalRouteCa(ROOT, RANDOM).issue("a.test", Instant.EPOCH);
   private static final String KEY = Pem.encode(OWN.key());
 
   @Override
@@ -60,7 +60,7 @@ class CertificateFilePropertyTest extends ParserProperties {
 
   private static CertificateBundle read(String input) {
     try {
-      return CertificateFile.read(ByteString.copyFromUtf8(input));
+      return PemChainReader.read(ByteString.copyFromUtf8(input));
     } catch (IllegalArgumentException refused) {
       assertThat(refused.getMessage())
           .doesNotContain(KEY.lines().filter(line -> !line.startsWith("-")).toList());

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.member.ca.CertificateBundle;
-import dev.skein.manager.member.ca.CertificateFile;
+import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.member.ca.PemChainReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,7 +59,7 @@ class CertificateFileTest {
   }
 
   private CertificateBundle read(String... files) throws IOException {
-    return CertificateFile.read(joined(files));
+    return PemChainReader.read(joined(files));
   }
 
   private void refused(String reason, String... files) {
@@ -89,7 +89,7 @@ class CertificateFileTest {
         .isEqualTo(plain.chain());
     assertThat(read("converted", "root.crt", "own.crt").chain()).isEqualTo(plain.chain());
     var windows = joined("own.key", "root.crt", "middle.crt", "own.crt").toStringUtf8();
-    assertThat(CertificateFile.read(ByteString.copyFrom(windows.replace("\n", "\r\n"), UTF_16)))
+    assertThat(PemChainReader.read(ByteString.copyFrom(windows.replace("\n", "\r\n"), UTF_16)))
         .isEqualTo(plain);
 
     // Nodes get each spelling of the key as one that OpenSSL takes.
@@ -130,12 +130,12 @@ class CertificateFileTest {
   @Test
   void theClustersAuthorityIssuesForWildcardsAndLongHosts() throws Exception {
     var random = new SecureRandom();
-    var root = RouteIssuer.create("c".repeat(25), Instant.now(), random);
+    var root = InternalRouteCa.create("c".repeat(25), Instant.now(), random);
     Files.writeString(directory.resolve("root"), root.getCertificate());
     var longest = ("a".repeat(63) + ".").repeat(3) + "b".repeat(56) + ".test";
     for (var host :
         new String[] {"localhost", "*.app.localhost", "a".repeat(59) + ".test", longest}) {
-      var own = new RouteIssuer(root, random).issue(host, Instant.now());
+      var own = new InternalRouteCa(root, random).issue(host, Instant.now());
       Files.writeString(directory.resolve("own"), Pem.encode(own.chain().getFirst()));
 
       assertThat(own.covers(host)).isTrue();

@@ -2,7 +2,7 @@ package dev.skein.system.parser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.KeyFiles;
+import dev.skein.model.PemKeyReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.math.BigInteger;
@@ -48,7 +48,7 @@ class KeyFilePropertyTest extends ParserProperties {
       var file = Files.createTempFile("skein-key", ".pem");
       try {
         Files.write(file, text.getBytes(StandardCharsets.UTF_8));
-        return Bounded.parse(() -> KeyFiles.privateKey(file), IOException.class);
+        return Bounded.parse(() -> PemKeyReader.privateKey(file), IOException.class);
       } finally {
         Files.delete(file);
       }

@@ -3,7 +3,7 @@ package dev.skein.system.parser;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.KeyFiles;
+import dev.skein.model.PemKeyReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,10 +40,10 @@ class KeyFilesTest {
     var both = Files.writeString(directory.resolve("both"), text, StandardCharsets.UTF_16);
 
     var signature = Signature.getInstance(algorithm);
-    signature.initSign(KeyFiles.privateKey(both));
+    signature.initSign(PemKeyReader.privateKey(both));
     signature.update((byte) 1);
     var signed = signature.sign();
-    signature.initVerify(KeyFiles.certificates(both).getFirst().getPublicKey());
+    signature.initVerify(PemKeyReader.certificates(both).getFirst().getPublicKey());
     signature.update((byte) 1);
     assertThat(signature.verify(signed)).isTrue();
   }
@@ -60,7 +60,7 @@ class KeyFilesTest {
     openssl(command);
     var key = directory.resolve("key");
 
-    assertThatThrownBy(() -> KeyFiles.privateKey(key)).hasMessageStartingWith(key + " " + why);
+    assertThatThrownBy(() -> PemKeyReader.privateKey(key)).hasMessageStartingWith(key + " " + why);
   }
 
   @Test
@@ -68,10 +68,10 @@ class KeyFilesTest {
     openssl("ecparam -genkey -name prime256v1 -out key");
     openssl("req -x509 -key key -subj /CN=own -outform DER -out binary");
 
-    assertThat(KeyFiles.certificates(directory.resolve("binary"))).hasSize(1);
-    assertThatThrownBy(() -> KeyFiles.certificates(directory.resolve("key")))
+    assertThat(PemKeyReader.certificates(directory.resolve("binary"))).hasSize(1);
+    assertThatThrownBy(() -> PemKeyReader.certificates(directory.resolve("key")))
         .hasMessageEndingWith("key holds no certificate");
-    assertThatThrownBy(() -> KeyFiles.certificates(directory.resolve("none")))
+    assertThatThrownBy(() -> PemKeyReader.certificates(directory.resolve("none")))
         .hasMessageEndingWith("none: no such file");
   }
 }

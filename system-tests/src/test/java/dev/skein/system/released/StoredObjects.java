@@ -7,13 +7,13 @@ import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import dev.skein.node.identity.IdentityStore;
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
-import dev.skein.state.ratis.StoredState;
-import dev.skein.state.seal.KeyFile;
+import dev.skein.state.ratis.OfflineRaftState;
+import dev.skein.state.seal.DataKeyFile;
 import dev.skein.state.seal.Passphrase;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,15 +29,15 @@ final class StoredObjects {
   /// The snapshot in a data root, with the log entries after it.
   static ClusterState ofManager(Path data) throws IOException {
     var wrapping = new IdentityStore(data.resolve("identity.pem")).wrappingKey();
-    var keys = KeyFile.load(data.resolve("data-keys"), wrapping, new SecureRandom());
+    var keys = DataKeyFile.load(data.resolve("data-keys"), wrapping, new SecureRandom());
     var machine = new ClusterStateMachine();
-    StoredState.readStored(data.resolve("raft"), machine, keys);
+    OfflineRaftState.readStored(data.resolve("raft"), machine, keys);
     return machine.state();
   }
 
   static ClusterState ofBackup(Path file) throws IOException {
     try (var in = Files.newInputStream(file)) {
-      return Backup.read(in, new Passphrase(Release.PASSPHRASE.getBytes(UTF_8))).state();
+      return ClusterBackup.read(in, new Passphrase(Release.PASSPHRASE.getBytes(UTF_8))).state();
     }
   }
 

@@ -2,7 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
@@ -83,7 +83,7 @@ final class BudgetInvariant {
   }
 
   private static boolean deadlineIsOver(Node node, Service service, Instant now) {
-    if (Requirements.isDrained(node)) {
+    if (NodeRequirements.isDrained(node)) {
       var deadline =
           Times.instant(node.getDrainStartedAt()).plus(Defaults.drainDeadline(node.getSpec()));
       return !now.plus(CLOCK_SKEW).isBefore(deadline);

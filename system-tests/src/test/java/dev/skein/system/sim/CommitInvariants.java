@@ -25,7 +25,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -139,7 +139,7 @@ final class CommitInvariants {
     require(service != null, "task %s is of no service", task.getId());
     if (service != null) {
       require(
-          Revisions.has(service, task),
+          SpecRevisions.has(service, task),
           "task %s runs revision %d, which service %s does not have",
           task.getId(),
           task.getSpecVersion(),
@@ -220,7 +220,7 @@ final class CommitInvariants {
     var memory = 0L;
     for (var task : state.tasksOfNode(node.getId())) {
       var service = state.service(task.getServiceId());
-      var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+      var revision = service == null ? null : SpecRevisions.find(service, task.getSpecVersion());
       if (revision != null
           && !TaskStates.isTerminal(task.getStatus().getState())
           && !SlotHistory.wasNeverAssigned(task)) {
@@ -238,7 +238,7 @@ final class CommitInvariants {
     var holders = new HashMap<HostPort, String>();
     for (var task : state.tasksOfNode(assigned.getNodeId())) {
       var service = state.service(task.getServiceId());
-      var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+      var revision = service == null ? null : SpecRevisions.find(service, task.getSpecVersion());
       if (revision == null
           || TaskStates.isTerminal(task.getStatus().getState())
           || SlotHistory.wasNeverAssigned(task)) {

@@ -1,6 +1,6 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.service.autoscale.AutoscaleCore;
 import dev.skein.manager.service.state.JobRuns;
@@ -50,7 +50,7 @@ final class Convergence {
     if (scaling != null) {
       return scaling;
     }
-    var revisions = new ServiceRevisions(service);
+    var revisions = new RequirementsCache(service);
     var waitsForANode = false;
     for (var task : cluster.state().tasksOfService(service.getId())) {
       var reason = whyNot(task, service, revisions);
@@ -78,7 +78,7 @@ final class Convergence {
     return replicas == wanted ? null : "has %d replicas, not %d".formatted(replicas, wanted);
   }
 
-  private @Nullable String whyNot(Task task, Service service, ServiceRevisions revisions) {
+  private @Nullable String whyNot(Task task, Service service, RequirementsCache revisions) {
     var status = task.getStatus().getState();
     if (Slot.of(task).isOfGlobalService() && SlotHistory.isLost(task, cluster.state())) {
       // The task waits for its node to come back.
@@ -119,7 +119,7 @@ final class Convergence {
 
   /// An update that tolerates failures keeps the old task if the restart policy does not allow
   /// another attempt with the new one.
-  private boolean isSucceededByOneThatStaysEnded(Task task, ServiceRevisions revisions) {
+  private boolean isSucceededByOneThatStaysEnded(Task task, RequirementsCache revisions) {
     var last = SlotHistory.of(cluster.state(), Slot.of(task)).filling().getLast();
     return !last.getId().equals(task.getId())
         && TaskStates.isTerminal(last.getStatus().getState())
@@ -131,7 +131,7 @@ final class Convergence {
         && !new WaitReasons(cluster.state()).explained(task).getStatus().getErr().isEmpty();
   }
 
-  private static boolean mayStayEnded(ServiceRevisions revisions, Task task) {
+  private static boolean mayStayEnded(RequirementsCache revisions, Task task) {
     var policy = revisions.of(task).getTask().getRestartPolicy();
     return policy.getMaxAttempts() > 0
         || Defaults.restartCondition(policy) != RestartCondition.RESTART_CONDITION_ANY;

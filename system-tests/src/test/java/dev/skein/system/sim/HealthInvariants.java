@@ -14,7 +14,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.function.BiPredicate;
@@ -52,7 +52,7 @@ final class HealthInvariants {
   private static void runsOnlyWhenHealthy(
       Task task, ClusterState state, BiPredicate<String, String> wasHealthy) {
     var service = state.service(task.getServiceId());
-    var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+    var revision = service == null ? null : SpecRevisions.find(service, task.getSpecVersion());
     require(
         revision == null
             || !Defaults.hasHealthcheck(revision.getTask().getContainerSpec())
@@ -64,7 +64,7 @@ final class HealthInvariants {
   /// The replacement of an unstable task waits longer than that task did.
   private static void backsOff(Task task, Commit commit) {
     var service = commit.after().service(task.getServiceId());
-    var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+    var revision = service == null ? null : SpecRevisions.find(service, task.getSpecVersion());
     var predecessor = predecessor(task, commit);
     if (revision == null
         || predecessor == null

@@ -5,7 +5,7 @@ import static dev.skein.system.sim.CommitInvariants.require;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.ControlCore;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
@@ -80,7 +80,7 @@ final class IdleInvariants {
     if (service.getJobStatus().getWaiting()) {
       return;
     }
-    var requirements = new ServiceRevisions(service).currentRequirements();
+    var requirements = new RequirementsCache(service).currentRequirements();
     for (var node : state.nodes().values()) {
       if (requirements.refusalOf(node) == null) {
         require(

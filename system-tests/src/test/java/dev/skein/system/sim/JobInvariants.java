@@ -2,7 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
@@ -117,7 +117,7 @@ final class JobInvariants {
   private static boolean isOver(Task task, Service job) {
     var policy =
         Defaults.restartPolicy(
-            job.getSpec(), new ServiceRevisions(job).of(task).getTask().getRestartPolicy());
+            job.getSpec(), new RequirementsCache(job).of(task).getTask().getRestartPolicy());
     return TaskStates.isTerminal(task.getStatus().getState())
         && RestartDecision.of(task, policy) instanceof RestartDecision.Stay;
   }

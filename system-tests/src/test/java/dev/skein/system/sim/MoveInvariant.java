@@ -2,7 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
@@ -133,6 +133,6 @@ final class MoveInvariant {
         || service == null
         || service.getPendingDelete()
         || old.getDesiredState() == TaskState.TASK_STATE_REMOVE
-        || new ServiceRevisions(service).requirementsOf(old).evicts(node);
+        || new RequirementsCache(service).requirementsOf(old).evicts(node);
   }
 }

@@ -5,7 +5,7 @@ import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.allocate.AllocatePlanner;
+import dev.skein.manager.plan.allocate.PortPlanner;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.plan.reap.ReapPlanner;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
@@ -73,7 +73,7 @@ enum Mutation {
       SchedulePlanner.class,
       real -> (state, dirty, now) -> real.plan(state, onlyNewIn(dirty, state), now)),
 
-  TWO_SERVICES_GET_ONE_PUBLISHED_PORT(AllocatePlanner.class, each(Mutation::withOnePort)),
+  TWO_SERVICES_GET_ONE_PUBLISHED_PORT(PortPlanner.class, each(Mutation::withOnePort)),
 
   AN_UPDATE_REPLACES_ALL_AT_ONCE(
       UpdatePlanner.class,

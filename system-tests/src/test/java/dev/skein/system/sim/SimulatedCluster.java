@@ -6,7 +6,7 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;
@@ -127,7 +127,7 @@ public final class SimulatedCluster {
   /// @throws Violation if something happens that must not
   public long run() {
     elect();
-    var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM);
+    var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
     var orchestration = founded.getSpecBuilder().getOrchestrationBuilder();
     orchestration.setTaskHistoryRetentionLimit(chance.below(6));
     propose(ChangeSets.create(founded.build()));
@@ -409,7 +409,7 @@ public final class SimulatedCluster {
                 Capability.newBuilder()
                     .setName(Networks.OVERLAY_CAPABILITY)
                     .setAvailable(hasNetworks))
-            .setFeatureLevel(Features.PROGRAM);
+            .setFeatureLevel(FeatureLevels.PROGRAM);
     if (hasMachines) {
       SimulatedVms.equip(description);
     }

@@ -7,7 +7,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.stack.StackPlanner;
-import dev.skein.manager.volume.plan.ClaimPlanner;
+import dev.skein.manager.volume.plan.VolumeClaimPlanner;
 import dev.skein.manager.volume.plan.VolumeJobPlanner;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.StackService;
@@ -102,7 +102,9 @@ class SimulatedClusterTest {
   void aLeaderThatForgetsWhereVolumesAreIsNoticed() {
     Function<IdSource, List<Planner>> forgetful =
         ids ->
-            Planners.create(ids).stream().filter(each -> !(each instanceof ClaimPlanner)).toList();
+            Planners.create(ids).stream()
+                .filter(each -> !(each instanceof VolumeClaimPlanner))
+                .toList();
     assertThatThrownBy(
             () ->
                 LongStream.range(100, 200)

@@ -10,10 +10,10 @@ import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
+import dev.skein.state.UniqueClaims;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -68,7 +68,7 @@ final class SimulatedNetworks {
       service
           .getEndpoint()
           .getVirtualIpsList()
-          .forEach(ip -> used.add(Claims.in(ip.getNetworkId(), ip.getAddr())));
+          .forEach(ip -> used.add(UniqueClaims.in(ip.getNetworkId(), ip.getAddr())));
       for (var task : state.tasksOfService(service.getId())) {
         var status = task.getStatus().getState();
         if (status == TaskState.TASK_STATE_NEW || TaskStates.isTerminal(status)) {
@@ -81,7 +81,7 @@ final class SimulatedNetworks {
               "task %s is %s in the networks %s".formatted(task.getId(), status, joined));
         }
         task.getAttachmentsList()
-            .forEach(each -> used.add(Claims.in(each.getNetworkId(), each.getAddresses(0))));
+            .forEach(each -> used.add(UniqueClaims.in(each.getNetworkId(), each.getAddresses(0))));
       }
     }
     used.sort(null);

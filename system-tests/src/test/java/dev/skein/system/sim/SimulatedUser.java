@@ -33,7 +33,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Predicate;
@@ -415,7 +415,7 @@ final class SimulatedUser {
             .setSpec(spec)
             .setPreviousSpec(service.getSpec())
             .setPreviousSpecVersion(service.getSpecVersion())
-            .addRevisions(Revisions.retired(service))
+            .addRevisions(SpecRevisions.retired(service))
             .setSpecVersion(service.getSpecVersion() + 1);
     if (JobRuns.isJob(service)) {
       JobRuns.respecify(service, revised, cluster.now());

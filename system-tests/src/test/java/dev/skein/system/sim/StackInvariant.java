@@ -2,7 +2,7 @@ package dev.skein.system.sim;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
@@ -97,7 +97,7 @@ final class StackInvariant {
     var states =
         state.tasksOfService(service.getId()).stream()
             .filter(task -> JobRuns.isPresent(service, task))
-            .filter(task -> isSame(new ServiceRevisions(service).of(task).getTask(), spec))
+            .filter(task -> isSame(new RequirementsCache(service).of(task).getTask(), spec))
             .map(task -> task.getStatus().getState())
             .toList();
     return switch (dependency.getCondition()) {

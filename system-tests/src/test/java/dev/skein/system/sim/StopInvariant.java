@@ -1,6 +1,6 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
@@ -56,11 +56,11 @@ final class StopInvariant {
   }
 
   private static boolean isWanted(Task task, Service service, ClusterState state) {
-    var revisions = new ServiceRevisions(service);
+    var revisions = new RequirementsCache(service);
     return isAsAskedFor(task, revisions, state) && !isMoved(task, state);
   }
 
-  private static boolean isAsAskedFor(Task task, ServiceRevisions service, ClusterState state) {
+  private static boolean isAsAskedFor(Task task, RequirementsCache service, ClusterState state) {
     var node = state.node(task.getNodeId());
     return node != null && service.isUpToDate(task, node) && !service.evicts(task, node);
   }

@@ -7,14 +7,14 @@ import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.rpc.auth.NodeSubject;
-import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.ViewsGrpc;
 import dev.skein.state.ClusterStateMachine;
-import dev.skein.state.ratis.StoredState;
-import dev.skein.state.seal.KeyFile;
+import dev.skein.state.ratis.OfflineRaftState;
+import dev.skein.state.seal.DataKeyFile;
 import dev.skein.state.seal.WrappingKey;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
@@ -242,20 +242,20 @@ final class AccessStoryTest {
     }
   }
 
-  private static Identity identity(TestNode node) throws IOException {
+  private static NodeIdentity identity(TestNode node) throws IOException {
     return new IdentityStore(node.data().resolve("identity.pem")).load().orElseThrow();
   }
 
   /// A certificate for a node from the cluster's own root, made with the key on the manager's disk.
   ///
   /// @param age time since it was issued
-  private static Identity forged(TestNode node, NodeRole role, Duration age) throws Exception {
+  private static NodeIdentity forged(TestNode node, NodeRole role, Duration age) throws Exception {
     var disk = CLUSTER.node("m1").data();
     var random = new SecureRandom();
     var wrapping = WrappingKey.localFile(disk.resolve("wrapping.key"), random);
     var state = new ClusterStateMachine();
-    StoredState.readStored(
-        disk.resolve("raft"), state, KeyFile.load(disk.resolve("data-keys"), wrapping, random));
+    OfflineRaftState.readStored(
+        disk.resolve("raft"), state, DataKeyFile.load(disk.resolve("data-keys"), wrapping, random));
     var cluster = requireNonNull(state.state().cluster());
     var keys = CertificateRequest.newKeyPair();
     var certificate =
@@ -265,11 +265,11 @@ final class AccessStoryTest {
                 new NodeSubject(node.id(), role, cluster.getId()),
                 Instant.now().minus(age),
                 EXPIRY);
-    return Identity.parse(keys.getPrivate(), certificate, cluster.getRootCa().getCertificate());
+    return NodeIdentity.parse(keys.getPrivate(), certificate, cluster.getRootCa().getCertificate());
   }
 
   /// @param as identity whose certificate is shown; null for none
-  private static ManagedChannel channel(TestNode to, @Nullable Identity as) throws Exception {
+  private static ManagedChannel channel(TestNode to, @Nullable NodeIdentity as) throws Exception {
     // This tests only the client, so accept any certificate of the server.
     var credentials =
         TlsChannelCredentials.newBuilder()

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.story.LabStory;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 /// Machines get another address, as from DHCP. Each test gives the first address back.
 abstract class AddressStory extends LabStory {
 
-  private static final String OTHER = Isolation.NETWORK + "200";
+  private static final String OTHER = NodeIsolation.NETWORK + "200";
 
   private static Cli cli(LabNode node) {
     return new Cli("unix://" + node.socket());
@@ -27,8 +27,9 @@ abstract class AddressStory extends LabStory {
     var script =
         "ip -n $0 -4 address flush dev eth0 && ip -n $0 address add $1/24 dev eth0"
             + " && ip -n $0 route replace default via ${2}254";
-    var namespace = Isolation.of(lab.root()).namespace(node.name());
-    Command.run(List.of("sh", "-c", script, namespace, address, Isolation.NETWORK), Map.of()).ok();
+    var namespace = NodeIsolation.of(lab.root()).namespace(node.name());
+    Command.run(List.of("sh", "-c", script, namespace, address, NodeIsolation.NETWORK), Map.of())
+        .ok();
   }
 
   private static void awaitAt(Cli manager, LabNode node, String address) throws Exception {

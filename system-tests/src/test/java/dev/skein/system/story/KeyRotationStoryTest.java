@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.manager.member.ca.JoinToken;
-import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
+import dev.skein.node.identity.NodeIdentity;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.GetRootCertificateRequest;
@@ -216,7 +216,7 @@ final class KeyRotationStoryTest {
     return new IdentityStore(node.data().resolve("identity.pem"));
   }
 
-  private Identity identity(TestNode manager) throws IOException {
+  private NodeIdentity identity(TestNode manager) throws IOException {
     var store = store(manager);
     store.unlock(new UnlockKey(key()));
     return store.load().orElseThrow();

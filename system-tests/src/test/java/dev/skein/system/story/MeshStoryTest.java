@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonParser;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
 import dev.skein.overlay.wiring.Underlay;
@@ -135,7 +135,7 @@ class MeshStoryTest {
         chmod +x cgi-bin/index.cgi && exec httpd -f -p 0.0.0.0:80
         """;
     // The client and the nodes have addresses in this subnet too.
-    cli.ok(words("network create -d overlay --subnet " + Isolation.NETWORK + "0/24 back"));
+    cli.ok(words("network create -d overlay --subnet " + NodeIsolation.NETWORK + "0/24 back"));
     cli.ok(words("service rm web"));
     cli.ok(
         words(

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.fault.FaultTarget;
-import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
@@ -50,7 +50,7 @@ abstract class OverlayStory extends ContainerLabStory {
                 + " sh -c ?",
             lab.sandbox().orElseThrow().image(),
             WEB));
-    lab.await(Condition.converged("web"), SOON);
+    lab.await(ClusterCondition.converged("web"), SOON);
     manager.ok(
         words(
             "service create -d --name caller --network shop --constraint node.role==manager"
@@ -58,7 +58,7 @@ abstract class OverlayStory extends ContainerLabStory {
             "getent hosts web",
             CALLER,
             answers.toString()));
-    lab.await(Condition.converged("caller"), SOON);
+    lab.await(ClusterCondition.converged("caller"), SOON);
   }
 
   /// Waits for new answers of all three replicas, and returns their names.
@@ -191,7 +191,7 @@ abstract class OverlayStory extends ContainerLabStory {
 
   @Test
   @Order(5)
-  @ReleaseOnly(cheaper = {"JoinedTasksTest", "StackNetworkingTest"})
+  @ReleaseOnly(cheaper = {"SharedNamespaceStopsTest", "StackNetworkingTest"})
   void aSidecarFollowsAnOwnerThatChecksItsOwnNameAndAsksAFixedAddress() throws Exception {
     var project = PROJECT.replace("IMAGE", lab.sandbox().orElseThrow().image());
     var file = Files.writeString(directory.resolve("compose.yaml"), project);

@@ -2,7 +2,7 @@ package dev.skein.system.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.node.swarm.TaskLeftovers;
 import dev.skein.system.client.HttpLoad;
 import dev.skein.system.client.Tasks;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// `swarm upgrade` with small tarballs whose launcher runs this checkout. `dist/test` uses the real
 /// packages.
-@ReleaseOnly(cheaper = {"UpgradePlannerTest", "InstallerTest", "InstallScriptTest"})
+@ReleaseOnly(cheaper = {"UpgradeStepsTest", "UpgradeInstallerTest", "InstallScriptTest"})
 final class PackageStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(0);
 
@@ -171,7 +171,7 @@ exec '%s' "$@"
     Files.writeString(
         parent.resolve("skein/release"),
         "version=%s\narchitecture=%s\nfeature_level=%d\n"
-            .formatted(version, architecture, Features.PROGRAM));
+            .formatted(version, architecture, FeatureLevels.PROGRAM));
     return launcher;
   }
 }

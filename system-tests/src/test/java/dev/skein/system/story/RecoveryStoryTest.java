@@ -239,7 +239,7 @@ final class RecoveryStoryTest {
 
   @Test
   @Order(6)
-  @ReleaseOnly(cheaper = {"RetentionTest", "BackupSelectorTest", "RestorePlanTest"})
+  @ReleaseOnly(cheaper = {"BackupRetentionTest", "BackupSelectorTest", "RestorePlanTest"})
   void replicasWaitForTheirNodesAndTheirDataUntilTheCommandIsRepeated() throws Exception {
     ok("node update --label-add disk=ssd m1");
     ok(

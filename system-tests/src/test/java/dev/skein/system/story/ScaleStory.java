@@ -106,7 +106,7 @@ abstract class ScaleStory {
   @Test
   @Order(4)
   @ReleaseOnly(
-      cheaper = {"ScaleStory#aServiceFollowsItsConnectionsUpAndDown", "RecommendationTest"})
+      cheaper = {"ScaleStory#aServiceFollowsItsConnectionsUpAndDown", "ReplicaRecommendationTest"})
   void aServiceFollowsTheCpuThatItUsesUpAndDown() throws Exception {
     cli.ok(words("service autoscale --max 3 --target-cpu 10% --scale-down-delay 3s web"));
     Tasks.awaitRunning(m1, "web", 1);
@@ -122,7 +122,7 @@ abstract class ScaleStory {
   @Test
   @Order(5)
   @ReleaseOnly(
-      cheaper = {"ScaleStory#aServiceFollowsItsConnectionsUpAndDown", "RecommendationTest"})
+      cheaper = {"ScaleStory#aServiceFollowsItsConnectionsUpAndDown", "ReplicaRecommendationTest"})
   void aServiceFollowsTheRateOfItsConnectionsUpAndDown() throws Exception {
     cli.ok("service", "autoscale", "--target-rps", "2", "web");
     try (var load = HttpLoad.start(1, CLUSTER.nodes(), WEB)) {
@@ -168,7 +168,7 @@ abstract class ScaleStory {
 
   @Test
   @Order(7)
-  @ReleaseOnly(cheaper = {"UsagePlanTest", "NodeEvacuationTest", "SimulatedClusterTest"})
+  @ReleaseOnly(cheaper = {"UsageConsolidationTest", "NodeEvacuationTest", "SimulatedClusterTest"})
   void consolidationShowsWhichNodesCouldBeEmptiedAndEmptiesThem() throws Exception {
     assertThat(cli.ok("swarm", "consolidate", "--dry-run"))
         .contains("stays: ", "reserves neither CPU nor memory");

@@ -2,7 +2,7 @@ package dev.skein.system.story;
 
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
@@ -51,7 +51,7 @@ final class TutorialMachines {
     ip(hub, "link add br0 up type bridge forward_delay 0");
     for (var node : nodes) {
       connect(node);
-      node.create(sandbox.add(node.name(), Isolation.inside(namespace(node))));
+      node.create(sandbox.add(node.name(), NodeIsolation.inside(namespace(node))));
       node.start(install(node).toString());
     }
     TutorialImages.serve(sandbox);
@@ -88,7 +88,7 @@ final class TutorialMachines {
         #!/bin/sh
         SKEIN_NO_BUILD=1 exec %s '%s' "$@"
         """
-            .formatted(String.join(" ", Isolation.inside(namespace(node))), Launcher.script()));
+            .formatted(String.join(" ", NodeIsolation.inside(namespace(node))), Launcher.script()));
     return Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));
   }
 
@@ -102,7 +102,7 @@ final class TutorialMachines {
   /// Runs a line in a shell of a machine. As on a terminal, the output has the errors too.
   Outcome run(String machine, String line) throws IOException, InterruptedException {
     var node = node(machine);
-    var command = new ArrayList<>(Isolation.inside(namespace(node)));
+    var command = new ArrayList<>(NodeIsolation.inside(namespace(node)));
     command.addAll(List.of("env", "-i", "-C", node.directory().toString()));
     command.add("HOME=" + node.directory());
     command.add("PATH=" + node.directory().resolve("bin") + ":" + System.getenv("PATH"));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.gson.JsonParser;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Feature;
 import dev.skein.system.client.Tasks;
 import dev.skein.system.client.Writers;
@@ -33,7 +33,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
     named = "SKEIN_EARLIER",
     matches = ".+",
     disabledReason = "runs in system-tests/upgrade")
-@ReleaseOnly(cheaper = {"FeaturePlannerTest", "ReleasedDataStoryTest"})
+@ReleaseOnly(cheaper = {"FeatureLevelPlannerTest", "ReleasedDataStoryTest"})
 final class UpgradeStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(4);
 
@@ -97,7 +97,7 @@ final class UpgradeStoryTest {
     if (hasSecrets) {
       first.cli().ok(secret);
     }
-    if (foundedAt < Features.PROGRAM) {
+    if (foundedAt < FeatureLevels.PROGRAM) {
       for (var leader : List.of(last, first)) {
         // An earlier release does not repeat a hand-over that has lost its election.
         Await.soon("the leader changes", () -> first.cli().ok("node", "lead", leader.name()));
@@ -112,7 +112,7 @@ final class UpgradeStoryTest {
       }
     }
     roll(current, second, last, worker);
-    Await.soon("this build's level", () -> assertThat(level()).isEqualTo(Features.PROGRAM));
+    Await.soon("this build's level", () -> assertThat(level()).isEqualTo(FeatureLevels.PROGRAM));
     if (!hasSecrets) {
       first.cli().ok(secret);
     }
@@ -134,7 +134,7 @@ final class UpgradeStoryTest {
   @Test
   @Order(4)
   void aManagerBelowTheClustersLevelStopsAndKeepsItsState() throws Exception {
-    assumeTrue(foundedAt < Features.PROGRAM, "both builds have the same feature level");
+    assumeTrue(foundedAt < FeatureLevels.PROGRAM, "both builds have the same feature level");
     assumeTrue(foundedAt > Feature.FEATURE_BASE_VALUE, "the earlier build predates feature levels");
     last.kill();
     last.useProgram(earlier);
@@ -173,6 +173,6 @@ final class UpgradeStoryTest {
 
   private int level() throws IOException {
     var level = first.get("/swarm").get("FeatureLevel");
-    return Features.known(level == null ? 0 : level.getAsInt());
+    return FeatureLevels.known(level == null ? 0 : level.getAsInt());
   }
 }

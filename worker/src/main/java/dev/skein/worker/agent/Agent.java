@@ -9,8 +9,8 @@ import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
+import dev.skein.worker.agent.effect.HealthProber;
 import dev.skein.worker.agent.effect.MigrationTracker;
-import dev.skein.worker.agent.effect.Prober;
 import dev.skein.worker.agent.effect.TaskRunner;
 import dev.skein.worker.agent.log.LogPublisher;
 import dev.skein.worker.agent.session.ManagerConnector;
@@ -18,8 +18,8 @@ import dev.skein.worker.agent.session.ManagerSession;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.secret.MemoryDirectories;
-import dev.skein.worker.secret.TaskFiles;
+import dev.skein.worker.secret.TaskSecrets;
+import dev.skein.worker.secret.TmpfsDirectories;
 import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.IOException;
@@ -56,7 +56,7 @@ public final class Agent implements AutoCloseable {
   private static final Duration STOP_MARGIN = Duration.ofMinutes(1);
 
   private final AgentConfig config;
-  private final Journal journal;
+  private final AgentJournal journal;
   private final TaskNetwork network;
   private final Consumer<List<MeshService>> mesh;
   private final AgentListener listener;
@@ -68,7 +68,7 @@ public final class Agent implements AutoCloseable {
   private final AgentMetrics metrics = new AgentMetrics();
   private final AgentHooks hooks = new AgentHooks();
   private final TaskRunner runner;
-  private final TaskFiles files;
+  private final TaskSecrets files;
   private final LogPublisher logs;
   private final SessionKeeper link;
   private final AgentCore core;
@@ -94,7 +94,7 @@ public final class Agent implements AutoCloseable {
       TaskNetwork network,
       MigrationTracker migrations,
       Consumer<List<MeshService>> mesh,
-      Journal journal,
+      AgentJournal journal,
       NodeDescription description,
       AgentListener listener)
       throws IOException {
@@ -105,7 +105,7 @@ public final class Agent implements AutoCloseable {
     this.listener = listener;
     hooks.onNode(listener::nodeChanged);
     this.description = description;
-    files = new TaskFiles(new MemoryDirectories(config.nodeId()));
+    files = new TaskSecrets(new TmpfsDirectories(config.nodeId()));
     runner =
         new TaskRunner(
             tasks::get,
@@ -113,7 +113,7 @@ public final class Agent implements AutoCloseable {
             network,
             description.getHostname(),
             blocking,
-            new Prober(config.addr(), network::ownNetwork, config.nanoTime()),
+            new HealthProber(config.addr(), network::ownNetwork, config.nanoTime()),
             files,
             migrations,
             TaskRunner.Timeouts.DEFAULT,
@@ -129,7 +129,7 @@ public final class Agent implements AutoCloseable {
     loop = config.threads().newThread(this::run);
   }
 
-  private void recover(Journal.Memory memory) throws IOException {
+  private void recover(AgentJournal.Memory memory) throws IOException {
     var known = new HashMap<String, WorkerTask>();
     var running = new HashMap<String, TaskEvent.Started>();
     for (var adopted : runner.adopt().values()) {

@@ -52,7 +52,7 @@ public final class AgentCore {
   public static final Duration SHUTDOWN_DRAIN = Duration.ofSeconds(5);
 
   private final TreeMap<String, WorkerTask> tasks = new TreeMap<>();
-  private final JoinedTasks joined = new JoinedTasks(tasks);
+  private final SharedNamespaceStops joined = new SharedNamespaceStops(tasks);
   private final Set<String> timed = new HashSet<>();
   private final StatusReports reports = new StatusReports();
   private final MeshView mesh;

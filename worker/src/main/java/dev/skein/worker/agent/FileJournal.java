@@ -1,7 +1,7 @@
 package dev.skein.worker.agent;
 
 import com.google.protobuf.Message;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.AssignedTask;
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 /// find its cluster without them. So does a table with routes, which lead to other nodes' tasks.
 /// The rest only has to survive the daemon: no task runs after a power failure. A damaged file is
 /// set aside with a warning.
-public final class FileJournal implements Journal {
+public final class FileJournal implements AgentJournal {
 
   private static final Logger LOG = LoggerFactory.getLogger(FileJournal.class);
   private static final String TASK_SUFFIX = ".task";
@@ -79,11 +79,11 @@ public final class FileJournal implements Journal {
         var name = file.getFileName().toString();
         try {
           if (name.endsWith(TASK_SUFFIX)) {
-            tasks.add(task(AssignedTask.parseFrom(CheckedFile.read(file))));
+            tasks.add(task(AssignedTask.parseFrom(ChecksummedFile.read(file))));
           } else if (name.equals(MESH)) {
-            mesh.addAll(MeshUpdate.parseFrom(CheckedFile.read(file)).getServicesList());
+            mesh.addAll(MeshUpdate.parseFrom(ChecksummedFile.read(file)).getServicesList());
           } else if (name.equals(MANAGERS)) {
-            managers.mergeFrom(CheckedFile.read(file));
+            managers.mergeFrom(ChecksummedFile.read(file));
           }
         } catch (IOException e) {
           Quarantine.move(file, e.getMessage() == null ? e.toString() : e.getMessage());
@@ -174,7 +174,7 @@ public final class FileJournal implements Journal {
       if (message == null) {
         Files.deleteIfExists(file);
       } else {
-        CheckedFile.write(file, message.toByteArray(), content.durable);
+        ChecksummedFile.write(file, message.toByteArray(), content.durable);
       }
     } catch (IOException e) {
       // Tasks go on: a full disk must not stop them.

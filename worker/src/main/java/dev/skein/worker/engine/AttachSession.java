@@ -10,7 +10,7 @@ import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.log.LogStream;
-import dev.skein.worker.runtime.log.RawReader;
+import dev.skein.worker.runtime.log.RawLogReader;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
@@ -29,7 +29,7 @@ final class AttachSession implements ProcessSession {
   /// Counts down when the container has started, or will not.
   private final CountDownLatch decided = new CountDownLatch(1);
 
-  private volatile @Nullable RawReader output;
+  private volatile @Nullable RawLogReader output;
   private volatile @Nullable Pipe input;
   private volatile @Nullable IOException failure;
   private volatile boolean detached;
@@ -88,7 +88,7 @@ final class AttachSession implements ProcessSession {
     while (reader != null
         && !detached
         && reader.next(run.getAttach().getStream())
-            instanceof RawReader.Chunk(var stream, var bytes)) {
+            instanceof RawLogReader.Chunk(var stream, var bytes)) {
       if (!bytes.isEmpty()) {
         var chunk = ExecOutput.newBuilder();
         sink.send(

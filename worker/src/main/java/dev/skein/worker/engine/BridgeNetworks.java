@@ -1,9 +1,9 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.worker.engine.RunOptions.require;
+import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
@@ -60,7 +60,8 @@ final class BridgeNetworks {
 
   /// Reads the files of an earlier daemon.
   synchronized void load() throws IOException {
-    for (var network : CheckedFile.readAll(directory, ID.asMatchPredicate(), Network::parseFrom)) {
+    for (var network :
+        ChecksummedFile.readAll(directory, ID.asMatchPredicate(), Network::parseFrom)) {
       networks.put(network.getId(), network);
     }
   }
@@ -103,7 +104,7 @@ final class BridgeNetworks {
         .setEnableIpv6(network.getSubnetsCount() > 1);
     Quarantine.unlessDirectory(requireNonNull(directory.getParent()));
     Quarantine.unlessDirectory(directory);
-    CheckedFile.write(directory.resolve(network.getId()), network.build().toByteArray(), true);
+    ChecksummedFile.write(directory.resolve(network.getId()), network.build().toByteArray(), true);
     networks.put(network.getId(), network.build());
   }
 

@@ -5,7 +5,7 @@ import dev.skein.host.process.Pipe;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.local.BlockingCalls;
-import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.ExecProcess;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -21,12 +21,12 @@ final class CommandSession implements ProcessSession {
   /// More than the pipes can hold when the command ends.
   private static final int LATE_BYTES_MAX = 4 << 20;
 
-  private final UserCommand command;
+  private final ExecProcess command;
   private final InstantSource clock;
   private final boolean terminal;
   private volatile boolean ended;
 
-  CommandSession(UserCommand command, boolean terminal, InstantSource clock) {
+  CommandSession(ExecProcess command, boolean terminal, InstantSource clock) {
     this.clock = clock;
     this.command = command;
     this.terminal = terminal;
@@ -34,7 +34,7 @@ final class CommandSession implements ProcessSession {
 
   @Override
   public int carry(BlockingCalls.Sink<ExecOutput> sink) throws Exception {
-    var copies = new ArrayList<FutureTask<UserCommand.Output>>();
+    var copies = new ArrayList<FutureTask<ExecProcess.Output>>();
     try {
       for (var pipe : command.outputs()) {
         var isStdout = copies.isEmpty();
@@ -54,8 +54,8 @@ final class CommandSession implements ProcessSession {
     }
   }
 
-  private UserCommand.Output copy(
-      UserCommand.Output pipe, boolean isStdout, BlockingCalls.Sink<ExecOutput> sink)
+  private ExecProcess.Output copy(
+      ExecProcess.Output pipe, boolean isStdout, BlockingCalls.Sink<ExecOutput> sink)
       throws IOException, InterruptedException {
     var lateMillis = 0L;
     var lateBytes = 0;

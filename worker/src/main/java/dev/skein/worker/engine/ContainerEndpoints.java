@@ -1,12 +1,12 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.worker.engine.RunOptions.require;
+import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNullElse;
 
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
-import dev.skein.overlay.Attachment;
+import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerConnection;
@@ -137,7 +137,8 @@ final class ContainerEndpoints {
       }
     }
     var alone =
-        RunOptions.ports(host.getPortBindingsMap()).isEmpty() && settings.getNetworksCount() == 1;
+        DockerRunOptions.ports(host.getPortBindingsMap()).isEmpty()
+            && settings.getNetworksCount() == 1;
     require(
         alone || mode(settings) == Mode.BRIDGE || mode(settings) == Mode.OVERLAY,
         "a container on \"host\" or \"none\" can neither publish ports nor join other networks");
@@ -212,7 +213,7 @@ final class ContainerEndpoints {
   static NetworkSettings addressed(
       NetworkSettings wanted,
       Map<String, NetworkAttachment> given,
-      Attachment attached,
+      TaskAddressAndPorts attached,
       Function<String, @Nullable String> names) {
     var settings =
         NetworkSettings.newBuilder().putAllPorts(ContainerInfos.bindings(attached.ports()));

@@ -1,11 +1,11 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.worker.engine.RunOptions.require;
+import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNullElse;
 
 import dev.skein.model.Networks;
-import dev.skein.overlay.Attachment;
 import dev.skein.overlay.NodeNetworks;
+import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerAttachment;
 import dev.skein.proto.v1.ContainerNetwork;
@@ -195,7 +195,7 @@ public final class ContainerNetworks {
     var attached =
         networks
             .ownNetwork(task.getId())
-            .orElseGet(() -> new Attachment("", task.getStatus().getPortsList()));
+            .orElseGet(() -> new TaskAddressAndPorts("", task.getStatus().getPortsList()));
     var wanted = NetworkSettings.newBuilder();
     var overlays = new HashMap<String, NetworkAttachment>();
     for (var config : assigned.getSpec().getNetworksList()) {

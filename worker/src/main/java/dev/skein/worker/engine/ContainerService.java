@@ -47,7 +47,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
   private final NodeContainers containers;
   private final ContainerRuntime runtime;
   private final ContainerStops stops;
-  private final ContainerCopies copies;
+  private final DockerCpService copies;
   private final InstantSource clock;
 
   ContainerService(NodeContainers containers, InstantSource clock) {
@@ -55,7 +55,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
     this.clock = clock;
     runtime = containers.runtime();
     stops = new ContainerStops(containers, runtime);
-    copies = new ContainerCopies(containers);
+    copies = new DockerCpService(containers);
   }
 
   private ContainerInfo running(String ref) throws InterruptedException {
@@ -257,7 +257,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   private void waitFor(String id, String condition, BlockingCalls.Sink<ContainerState> sink)
       throws InterruptedException {
-    RunOptions.require(
+    DockerRunOptions.require(
         Set.of("not-running", "next-exit", "removed").contains(condition),
         "invalid condition " + condition);
     var happened = new LinkedBlockingQueue<Event>();

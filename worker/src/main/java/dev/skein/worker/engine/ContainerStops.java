@@ -58,7 +58,7 @@ record ContainerStops(NodeContainers containers, ContainerRuntime runtime) {
     end(
         container,
         signal,
-        how.hasSeconds() ? RunOptions.grace(how.getSeconds()) : run.spec().stopGrace());
+        how.hasSeconds() ? DockerRunOptions.grace(how.getSeconds()) : run.spec().stopGrace());
     containers.events().publish(container, "stop");
   }
 

@@ -2,8 +2,8 @@ package dev.skein.worker.engine;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.archive.ConfinedTree;
-import dev.skein.host.archive.Packer;
-import dev.skein.host.archive.Unpacker;
+import dev.skein.host.archive.TarPacker;
+import dev.skein.host.archive.TarUnpacker;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.TerminalSize;
@@ -40,7 +40,7 @@ final class CopySession extends InputStream implements ProcessSession {
     if (request.getTask().isEmpty()) {
       new VolumeFileAccess(containers.runtime().volumes()).run(request, tree -> copy(tree, sink));
     } else {
-      new ContainerCopies(containers).inside(request.getTask(), (_, tree) -> copy(tree, sink));
+      new DockerCpService(containers).inside(request.getTask(), (_, tree) -> copy(tree, sink));
     }
     return 0;
   }
@@ -48,17 +48,17 @@ final class CopySession extends InputStream implements ProcessSession {
   private void copy(ConfinedTree tree, BlockingCalls.Sink<ExecOutput> sink) throws IOException {
     var path = request.getPath();
     if (request.getInward()) {
-      new Unpacker(tree, path, null, true).copy(this, request.getSourceName());
+      new TarUnpacker(tree, path, null, true).copy(this, request.getSourceName());
       return;
     }
     var out =
-        new ContainerCopies.Outgoing(
+        new DockerCpService.Outgoing(
             it -> sink.send(ExecOutput.newBuilder().setStdout(it.getData()).build()));
     try {
       if (request.getTask().isEmpty()) {
-        Packer.packAll(tree, path, out);
+        TarPacker.packAll(tree, path, out);
       } else {
-        Packer.pack(tree, path, out);
+        TarPacker.pack(tree, path, out);
       }
     } catch (NoSuchFileException e) {
       throw new IOException("no such file or directory: " + path, e);

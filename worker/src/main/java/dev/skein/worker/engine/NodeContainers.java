@@ -4,11 +4,11 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkSettings;
-import dev.skein.worker.agent.health.HealthWatch;
+import dev.skein.worker.agent.health.OneOffHealthChecks;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.local.BlockingCalls;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import java.io.IOException;
@@ -43,7 +43,7 @@ final class NodeContainers implements ContainerAccess.Listener {
   private final BridgeNetworks bridges;
   private final OneOffContainers oneOffs;
   private final OneOffRuns runs;
-  private final HealthWatch healthWatch;
+  private final OneOffHealthChecks healthWatch;
   private final Instant begun;
   private final CountDownLatch adopted = new CountDownLatch(1);
 
@@ -69,7 +69,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     var joined = new OneOffNetworks(networks, bridges, networks.node());
     oneOffs = new OneOffContainers(directory, runtime, joined, events);
     runs = new OneOffRuns(oneOffs, runtime, joined, events);
-    healthWatch = new HealthWatch(runtime, clock, runs::isClosed);
+    healthWatch = new OneOffHealthChecks(runtime, clock, runs::isClosed);
   }
 
   /// Reads the one-off containers. Call it before the agent is made, which frees unclaimed
@@ -149,7 +149,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     if (found.isEmpty() || ref.isEmpty()) {
       throw BlockingCalls.notFound("No such container: " + ref);
     }
-    RunOptions.require(
+    DockerRunOptions.require(
         found.size() == 1, ref + " matches " + found.size() + " containers: give the whole id");
     return found.getFirst();
   }
@@ -217,7 +217,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     }
   }
 
-  private void ended(ContainerInfo started, ExitStatus exit, Instant since) {
+  private void ended(ContainerInfo started, TaskExit exit, Instant since) {
     // It may have been renamed.
     var container = oneOffs.find(started.getId()).orElse(started);
     var details = Map.of("exitCode", Integer.toString(exit.code()));

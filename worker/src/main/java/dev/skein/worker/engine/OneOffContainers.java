@@ -1,10 +1,10 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.worker.engine.RunOptions.require;
+import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.Empty;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
 import dev.skein.model.Defaults;
@@ -79,7 +79,7 @@ final class OneOffContainers {
   void load() throws IOException {
     networks.bridges().load();
     for (var container :
-        CheckedFile.readAll(directory, ContainerAccess::isOneOff, ContainerInfo::parseFrom)) {
+        ChecksummedFile.readAll(directory, ContainerAccess::isOneOff, ContainerInfo::parseFrom)) {
       locks.put(container.getId(), new ReentrantLock());
       records.put(container.getId(), container);
     }
@@ -96,14 +96,14 @@ final class OneOffContainers {
     return waiting.build();
   }
 
-  /// See [NodeEngine#noteShutdown].
+  /// See [DockerEngineServices#noteShutdown].
   static void noteShutdown(Path directory, String id) {
     var file = directory.resolve(id);
     try {
-      var record = ContainerInfo.parseFrom(CheckedFile.read(file));
+      var record = ContainerInfo.parseFrom(ChecksummedFile.read(file));
       // The runtime may not have noticed yet that a container ended long ago.
       if (holdsNetworks(record) && RestartPolicies.isSet(record.getHostConfig())) {
-        CheckedFile.write(file, restarting(record).toByteArray(), true);
+        ChecksummedFile.write(file, restarting(record).toByteArray(), true);
       }
     } catch (IOException e) {
       LOG.warn("container {} may not start after the boot: {}", id, e.getMessage());
@@ -180,7 +180,7 @@ final class OneOffContainers {
                   ? String.join("", ProcFs.table("sys/kernel/hostname"))
                   : Networks.shortId(info.getId()));
     }
-    var task = RunOptions.task(info.build());
+    var task = DockerRunOptions.task(info.build());
     var access = runtime.access();
     info.setImage(access.imageId(config.getImage()));
     var whole = requireNonNull(access.complete(task, info.getImage()).container()).spec();
@@ -190,13 +190,13 @@ final class OneOffContainers {
     }
     // The image's volumes become the container's own, which have lasting names.
     whole.getMountsList().stream()
-        .filter(RunMounts::isUnnamed)
+        .filter(DockerRunMounts::isUnnamed)
         .forEach(
             mount ->
                 info.getConfigBuilder().putVolumes(mount.getTarget(), Empty.getDefaultInstance()));
     add(
         ContainerInfos.completed(
-                info, access.complete(RunOptions.task(info.build()), info.getImage()))
+                info, access.complete(DockerRunOptions.task(info.build()), info.getImage()))
             .build());
   }
 
@@ -223,7 +223,7 @@ final class OneOffContainers {
 
   /// Sets a container's restart policy. Call this only within a [Change].
   void save(ContainerInfo record) throws IOException {
-    CheckedFile.write(directory.resolve(record.getId()), record.toByteArray(), true);
+    ChecksummedFile.write(directory.resolve(record.getId()), record.toByteArray(), true);
     records.put(record.getId(), record);
   }
 
@@ -287,7 +287,7 @@ final class OneOffContainers {
     runtime.remove(id);
     var _ = networks.leave(container);
     if (withVolumes || container.getHostConfig().getAutoRemove()) {
-      RunMounts.anonymous(container).forEach(this::removeVolume);
+      DockerRunMounts.anonymous(container).forEach(this::removeVolume);
     }
     Files.deleteIfExists(directory.resolve(id));
     records.remove(id);

@@ -1,6 +1,6 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.worker.engine.RunOptions.require;
+import static dev.skein.worker.engine.DockerRunOptions.require;
 
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest;
@@ -40,7 +40,7 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
     var settings = container.getNetworkSettings();
     overlays.adopt(container.getId(), requests(container, settings).values());
     bridges.hold(container.getId(), settings);
-    node.adopt(container.getId(), RunOptions.ports(settings.getPortsMap()));
+    node.adopt(container.getId(), DockerRunOptions.ports(settings.getPortsMap()));
   }
 
   /// Makes the network of a container that is about to start. Call [#leave] if this fails.
@@ -59,7 +59,7 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
                   id,
                   ContainerEndpoints.mode(wanted),
                   given.overlays,
-                  RunOptions.ports(host.getPortBindingsMap()),
+                  DockerRunOptions.ports(host.getPortBindingsMap()),
                   false,
                   host.getDnsList(),
                   given.bridges,

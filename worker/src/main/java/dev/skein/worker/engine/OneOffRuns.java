@@ -1,6 +1,6 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.worker.engine.RunOptions.require;
+import static dev.skein.worker.engine.DockerRunOptions.require;
 
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
@@ -98,7 +98,7 @@ final class OneOffRuns {
       throws IOException, RuntimeRejection, InterruptedException {
     try {
       require(!closed, "the daemon is shutting down");
-      var task = RunOptions.task(record);
+      var task = DockerRunOptions.task(record);
       var joined = networks.join(record);
       var running = record.toBuilder().setNetworkSettings(joined.settings());
       running.getStateBuilder().setRunning(true).clearError();

@@ -1,6 +1,6 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.worker.engine.RunOptions.require;
+import static dev.skein.worker.engine.DockerRunOptions.require;
 
 import dev.skein.model.Backoff;
 import dev.skein.proto.v1.ContainerInfo;

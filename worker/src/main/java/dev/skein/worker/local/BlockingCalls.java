@@ -14,7 +14,7 @@ import java.util.concurrent.Callable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Lets blocking code answer the calls of a [LocalServer].
+/// Lets blocking code answer the calls of a [InProcessGrpcServer].
 ///
 /// A status exception reaches the caller as it is. [NoSuchFileException] becomes NOT_FOUND,
 /// [IllegalArgumentException] and [RuntimeRejection] INVALID_ARGUMENT, anything else INTERNAL.

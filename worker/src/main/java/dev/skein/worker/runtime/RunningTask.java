@@ -17,11 +17,10 @@ public record RunningTask(
     TaskSpec spec,
     long pid,
     Instant startedAt,
-    CompletableFuture<ExitStatus> exit,
+    CompletableFuture<TaskExit> exit,
     @Nullable VmStatus vm) {
   /// A process or container.
-  public RunningTask(
-      TaskSpec spec, long pid, Instant startedAt, CompletableFuture<ExitStatus> exit) {
+  public RunningTask(TaskSpec spec, long pid, Instant startedAt, CompletableFuture<TaskExit> exit) {
     this(spec, pid, startedAt, exit, null);
   }
 

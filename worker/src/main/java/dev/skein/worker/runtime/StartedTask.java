@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A task of a [SupervisingRuntime], from its start until it is removed. A subclass sends the
+/// A task of a [AbstractTaskRuntime], from its start until it is removed. A subclass sends the
 /// signals, and completes [#exit] when the task has no process left. Thread-safe.
 public abstract class StartedTask {
 
@@ -25,13 +25,13 @@ public abstract class StartedTask {
 
   protected final TaskDirectory directory;
   protected final TaskLog log;
-  protected final TaskServices services;
-  protected final CompletableFuture<ExitStatus> exit = new CompletableFuture<>();
+  protected final RuntimeDependencies services;
+  protected final CompletableFuture<TaskExit> exit = new CompletableFuture<>();
   private final RunningTask shared;
   private Freezer.@Nullable Freeze freeze;
 
   /// @param pid the main process, or 0 if unknown
-  protected StartedTask(TaskSpec spec, long pid, TaskLog log, TaskServices services)
+  protected StartedTask(TaskSpec spec, long pid, TaskLog log, RuntimeDependencies services)
       throws IOException {
     this.log = log;
     this.services = services;
@@ -114,7 +114,7 @@ public abstract class StartedTask {
   /// Sends the signal, waits for the grace period, then kills the task and waits for its end.
   ///
   /// @throws IOException if it survives being killed for [TaskRuntime#KILL_TIMEOUT]
-  ExitStatus stop(Signal signal, Duration grace) throws IOException, InterruptedException {
+  TaskExit stop(Signal signal, Duration grace) throws IOException, InterruptedException {
     thaw();
     signal(signal);
     try {
@@ -148,7 +148,7 @@ public abstract class StartedTask {
     }
     if (runs() && services.containment().oomKilled(id())) {
       warnings.add(
-          ExitStatus.OUT_OF_MEMORY + ". Raise the memory limit, or free memory on the node.");
+          TaskExit.OUT_OF_MEMORY + ". Raise the memory limit, or free memory on the node.");
     }
     return warnings;
   }

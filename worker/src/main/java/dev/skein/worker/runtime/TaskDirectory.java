@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// | path | written by | holds |
 /// |---|---|---|
-/// | `spec` | the daemon | [SpecFile], readable by the daemon's user only |
+/// | `spec` | the daemon | [TaskSpecFile], readable by the daemon's user only |
 /// | `status` | the supervisor | `started PID START SUPERVISOR START` |
 /// | `exit` | the supervisor | `running` or `exited CODE`, and ` oom` when memory ran out |
 /// | `log/` | the task | its two streams |
@@ -92,7 +92,7 @@ public record TaskDirectory(Path path) {
   ///
   /// @param uid the owner of the log and of the working directory
   /// @param gid their group
-  public void create(SpecFile specFile, int uid, int gid) throws IOException {
+  public void create(TaskSpecFile specFile, int uid, int gid) throws IOException {
     directory(path, PASSABLE);
     directory(log(), PASSABLE);
     directory(times(), PRIVATE_DIRECTORY);

@@ -76,7 +76,7 @@ public interface TaskRuntime extends AutoCloseable {
   /// Sends `signal` to the main process, or [TaskSpec#stopSignal] when it is null, and kills the
   /// rest of the task after `grace`. Completes with the exit when the whole process tree has ended,
   /// or exceptionally when a process survives SIGKILL for [#KILL_TIMEOUT].
-  CompletableFuture<ExitStatus> stop(String taskId, @Nullable Signal signal, Duration grace);
+  CompletableFuture<TaskExit> stop(String taskId, @Nullable Signal signal, Duration grace);
 
   /// Runs a command beside a task's main process, with the task's user, directory, environment and
   /// limits. Blocks until the command has ended or `timeout` is over, then kills every process that
@@ -92,14 +92,14 @@ public interface TaskRuntime extends AutoCloseable {
   /// forms.
   ///
   /// Throws [NoSuchFileException] for a task that does not run.
-  default UserCommand exec(ExecRun run) throws RuntimeRejection, IOException {
+  default ExecProcess exec(ExecRun run) throws RuntimeRejection, IOException {
     throw new RuntimeRejection(kind().plural() + " can't run commands");
   }
 
   /// Connects a user with a virtual machine's serial port or screen.
   ///
   /// Throws [NoSuchFileException] for a task that does not run.
-  default UserCommand console(String taskId, Console console) throws RuntimeRejection, IOException {
+  default ExecProcess console(String taskId, Console console) throws RuntimeRejection, IOException {
     throw new RuntimeRejection(kind().plural() + " have no console: use skein exec");
   }
 

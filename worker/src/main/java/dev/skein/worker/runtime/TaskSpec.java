@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime;
 
 import com.google.protobuf.ByteString;
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
 import dev.skein.model.Defaults;
 import java.time.Duration;
@@ -32,7 +32,7 @@ public record TaskSpec(
     @Nullable String user,
     Signal stopSignal,
     Duration stopGrace,
-    Limits limits,
+    CgroupLimits limits,
     ByteString metadata,
     @Nullable ContainerOptions container) {
 
@@ -52,7 +52,7 @@ public record TaskSpec(
         null,
         Signal.TERM,
         Defaults.STOP_GRACE_PERIOD,
-        Limits.NONE,
+        CgroupLimits.NONE,
         ByteString.EMPTY,
         null);
   }
@@ -76,7 +76,7 @@ public record TaskSpec(
   }
 
   /// This task with other limits.
-  public TaskSpec withLimits(Limits newLimits) {
+  public TaskSpec withLimits(CgroupLimits newLimits) {
     return new TaskSpec(
         id, command, env, workdir, user, stopSignal, stopGrace, newLimits, metadata, container);
   }

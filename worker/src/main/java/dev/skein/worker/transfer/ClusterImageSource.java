@@ -5,7 +5,7 @@ import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.Peer;
 import dev.skein.worker.image.registry.ImageSource;
-import dev.skein.worker.image.registry.Registry;
+import dev.skein.worker.image.registry.RegistryClient;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -29,7 +29,7 @@ public final class ClusterImageSource implements ImageSource, AutoCloseable {
   /// The most times that a blob is read again after it came with wrong content.
   private static final int REPEATS_MAX = 3;
 
-  private final Transfers node;
+  private final NodeTransfers node;
   private final BlobStore store;
   private final String name;
   private final List<Blob> blobs;
@@ -43,7 +43,7 @@ public final class ClusterImageSource implements ImageSource, AutoCloseable {
 
   /// @param name for messages
   /// @param blobs those of an image have its manifest or index first
-  ClusterImageSource(Transfers node, String name, List<Blob> blobs, List<Peer> holders) {
+  ClusterImageSource(NodeTransfers node, String name, List<Blob> blobs, List<Peer> holders) {
     this.node = node;
     this.store = node.store();
     this.name = name;
@@ -58,7 +58,7 @@ public final class ClusterImageSource implements ImageSource, AutoCloseable {
   }
 
   @Override
-  public <T> T manifest(String reference, Registry.Reader<T> reader) throws IOException {
+  public <T> T manifest(String reference, RegistryClient.Reader<T> reader) throws IOException {
     return config(listed(reference.contains(":") ? reference : currentDigest()), reader);
   }
 
@@ -70,11 +70,11 @@ public final class ClusterImageSource implements ImageSource, AutoCloseable {
   }
 
   @Override
-  public <T> T config(Blob config, Registry.Reader<T> reader) throws IOException {
+  public <T> T config(Blob config, RegistryClient.Reader<T> reader) throws IOException {
     while (true) {
       byte[] bytes;
       try (var document = layer(config, 0)) {
-        bytes = document.readNBytes(Registry.DOCUMENT_BYTES_MAX);
+        bytes = document.readNBytes(RegistryClient.DOCUMENT_BYTES_MAX);
       }
       if (config.getDigest().equals("sha256:" + Sha256.hex(bytes)) || !wasWrong(config)) {
         return reader.read(bytes, "");

@@ -35,7 +35,7 @@ public final class ImageReplicator {
 
   private static final Duration PERIOD = Duration.ofMinutes(5);
 
-  private final Transfers node;
+  private final NodeTransfers node;
   private final BlobStore store;
   private final LeaderCalls leader;
   private final InstantSource wallClock;
@@ -53,7 +53,8 @@ public final class ImageReplicator {
   private volatile boolean failed;
   private volatile long checkedAt;
 
-  ImageReplicator(Transfers node, BlobStore store, LeaderCalls leader, InstantSource wallClock) {
+  ImageReplicator(
+      NodeTransfers node, BlobStore store, LeaderCalls leader, InstantSource wallClock) {
     this.node = node;
     this.store = store;
     this.leader = leader;

@@ -5,7 +5,7 @@ import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.ClaimRequest;
 import dev.skein.proto.v1.Peer;
 import dev.skein.worker.image.registry.ImageSource;
-import dev.skein.worker.image.registry.Registry;
+import dev.skein.worker.image.registry.RegistryClient;
 import dev.skein.worker.image.registry.RegistryException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -27,16 +27,16 @@ public final class RegistryImageSource implements ImageSource, AutoCloseable {
   /// After so many nodes that are unreachable or send wrong bytes, the pull asks no further one.
   private static final int FAILED_NODES_MAX = 2;
 
-  private final Transfers node;
+  private final NodeTransfers node;
   private final LayerCache cache;
   private final String repository;
-  private final Registry registry;
+  private final RegistryClient registry;
   private final PeerConnections peers;
   private final Set<String> failedNodes = ConcurrentHashMap.newKeySet();
   private final Set<String> wrongBlobs = ConcurrentHashMap.newKeySet();
   private volatile boolean alone;
 
-  RegistryImageSource(Transfers node, String repository, Registry registry) {
+  RegistryImageSource(NodeTransfers node, String repository, RegistryClient registry) {
     this.node = node;
     this.cache = node.cache();
     this.repository = repository;
@@ -50,14 +50,14 @@ public final class RegistryImageSource implements ImageSource, AutoCloseable {
   }
 
   @Override
-  public <T> T manifest(String reference, Registry.Reader<T> reader) throws IOException {
+  public <T> T manifest(String reference, RegistryClient.Reader<T> reader) throws IOException {
     return registry.manifest(reference, reader);
   }
 
   @Override
-  public <T> T config(Blob config, Registry.Reader<T> reader) throws IOException {
+  public <T> T config(Blob config, RegistryClient.Reader<T> reader) throws IOException {
     try (var document = layer(config, 0)) {
-      return reader.read(document.readNBytes(Registry.DOCUMENT_BYTES_MAX), "");
+      return reader.read(document.readNBytes(RegistryClient.DOCUMENT_BYTES_MAX), "");
     } catch (RegistryException e) {
       throw e;
     } catch (IOException _) {

@@ -23,7 +23,7 @@ final class DiskVolumes {
     this.store = store;
   }
 
-  DiskFiles.Place acquire(String taskId, MountSpec mount) throws IOException, RuntimeRejection {
+  VmDiskFiles.Place acquire(String taskId, MountSpec mount) throws IOException, RuntimeRejection {
     var request =
         CreateVolumeRequest.newBuilder()
             .setName(mount.getSource())
@@ -33,13 +33,13 @@ final class DiskVolumes {
       throw new RuntimeRejection(
           "volume " + volume.getName() + " has driver options, so it can't hold a disk");
     }
-    return new DiskFiles.Place(volume.getName(), Path.of(volume.getMountpoint()));
+    return new VmDiskFiles.Place(volume.getName(), Path.of(volume.getMountpoint()));
   }
 
   /// The place of a volume that a migration has not yet put into the store.
-  static DiskFiles.Place staged(Path volumes, String taskId, MountSpec mount) throws IOException {
+  static VmDiskFiles.Place staged(Path volumes, String taskId, MountSpec mount) throws IOException {
     var name = VolumeStore.name(mount.getSource(), taskId, mount.getTarget());
-    return new DiskFiles.Place(
+    return new VmDiskFiles.Place(
         name, Files.createDirectories(volumes.resolve(name).resolve("_data")));
   }
 

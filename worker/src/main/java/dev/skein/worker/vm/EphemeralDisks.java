@@ -28,10 +28,10 @@ record EphemeralDisks(DiscardedDisks disks, VmImages images) {
     var base = images.base(vm.id(), options.spec().getImage());
     var hardware = vm.status().getHardware();
     Files.writeString(directory.layers().resolve(INSTANCE), vm.id());
-    try (var files = new DiskFiles(Map.of())) {
+    try (var files = new VmDiskFiles(Map.of())) {
       files.pin(
-          new DiskFiles.Place("", directory.layers()),
-          new DiskFiles.Pins(
+          new VmDiskFiles.Place("", directory.layers()),
+          new VmDiskFiles.Pins(
               base.image(), base.files(), hardware.getMachineType(), hardware.getCpuModel()));
     }
     disks.keep(vm.id(), vm.spec().metadata(), vm.sharedView().startedAt(), directory.layers());

@@ -1,6 +1,6 @@
 package dev.skein.worker.vm;
 
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.host.libc.Libc;
 import dev.skein.model.UserText;
 import dev.skein.model.Vms;
@@ -74,10 +74,10 @@ final class ImageDisks {
   }
 
   private static boolean isWhiteout(Path file) throws IOException {
-    try (var directory = PinnedFile.open(Objects.requireNonNull(file.getParent()));
+    try (var directory = PathHandle.open(Objects.requireNonNull(file.getParent()));
         var entry = directory.child(file.getFileName().toString())) {
       var stat = entry.stat();
-      return stat.type() == PinnedFile.Type.CHARACTER_DEVICE && stat.device() == 0;
+      return stat.type() == PathHandle.Type.CHARACTER_DEVICE && stat.device() == 0;
     }
   }
 }

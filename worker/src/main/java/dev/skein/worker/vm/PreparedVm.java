@@ -14,7 +14,7 @@ import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.VmImages;
 import dev.skein.worker.runtime.process.ProcessRuntime;
-import dev.skein.worker.volume.store.DiskBase;
+import dev.skein.worker.volume.store.BaseImageRecord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,11 +39,11 @@ final class PreparedVm {
   private final VmImages.Image image;
   private final VmSupport node;
   private final List<ImageDisks.Base> bases;
-  private final Map<MountSpec, DiskFiles.Place> places = new LinkedHashMap<>();
+  private final Map<MountSpec, VmDiskFiles.Place> places = new LinkedHashMap<>();
 
   /// Finds the files of a mount.
   interface Volumes {
-    DiskFiles.Place place(MountSpec mount) throws IOException, RuntimeRejection;
+    VmDiskFiles.Place place(MountSpec mount) throws IOException, RuntimeRejection;
   }
 
   /// @param layers the image's files, the highest first
@@ -79,22 +79,22 @@ final class PreparedVm {
   }
 
   Set<String> volumes() {
-    return places.values().stream().map(DiskFiles.Place::volume).collect(Collectors.toSet());
+    return places.values().stream().map(VmDiskFiles.Place::volume).collect(Collectors.toSet());
   }
 
   private Optional<MountSpec> kept() {
     return places.keySet().stream().filter(Vms::isKept).findFirst();
   }
 
-  DiskFiles.Place root() {
-    return kept().map(places::get).orElseGet(() -> new DiskFiles.Place("", directory.layers()));
+  VmDiskFiles.Place root() {
+    return kept().map(places::get).orElseGet(() -> new VmDiskFiles.Place("", directory.layers()));
   }
 
   private VmSpec hardware() throws IOException, RuntimeRejection {
-    var pins = DiskFiles.pins(root());
+    var pins = VmDiskFiles.pins(root());
     if (pins != null && !pins.files().equals(image.snapshot())) {
       throw new RuntimeRejection(
-          new DiskBase(pins.image(), pins.files()).conflict(root().volume(), image.name()));
+          new BaseImageRecord(pins.image(), pins.files()).conflict(root().volume(), image.name()));
     }
     return VmHardware.of(options.vm(), image.labels(), pins, node);
   }
@@ -102,7 +102,7 @@ final class PreparedVm {
   /// Starts QEMU with a paused guest. The files must stay open until its monitor answers.
   ///
   /// @param seed cloud-init's disk, or empty
-  RunningVm launch(ProcessRuntime processes, StartResources given, DiskFiles files, byte[] seed)
+  RunningVm launch(ProcessRuntime processes, StartResources given, VmDiskFiles files, byte[] seed)
       throws IOException, RuntimeRejection {
     var hardware = hardware();
     var command = new QemuCommand(spec.id(), hardware, node.getAccelerator());
@@ -130,7 +130,7 @@ final class PreparedVm {
         new VmDirectory.StateFile(
             directory.claimUser(),
             Base64.getEncoder().encodeToString(status.build().toByteArray()),
-            files.drives().stream().map(DiskFiles.Drive::disk).toList());
+            files.drives().stream().map(VmDiskFiles.Drive::disk).toList());
     directory.write(note);
     var words = new ArrayList<>(List.of("unshare", "--mount", "--propagation=slave", "bash"));
     words.addAll(
@@ -160,13 +160,13 @@ final class PreparedVm {
     return new RunningVm(directory, note, process, processes);
   }
 
-  private void open(DiskFiles files, VmSpec hardware, byte[] seed)
+  private void open(VmDiskFiles files, VmSpec hardware, byte[] seed)
       throws IOException, RuntimeRejection {
     var root = root();
     var pins =
-        new DiskFiles.Pins(
+        new VmDiskFiles.Pins(
             image.name(), image.snapshot(), hardware.getMachineType(), hardware.getCpuModel());
-    if (kept().isPresent() && !pins.equals(DiskFiles.pins(root))) {
+    if (kept().isPresent() && !pins.equals(VmDiskFiles.pins(root))) {
       files.pin(root, pins);
     }
     long bootBytes = kept().map(mount -> mount.getVolumeOptions().getDiskBytes()).orElse(0L);

@@ -5,7 +5,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
@@ -125,7 +125,7 @@ final class Qemu {
       support = result;
       var key = ByteString.copyFromUtf8(identity);
       try {
-        var known = ByteString.copyFrom(CheckedFile.read(cache.resolve("qemu")));
+        var known = ByteString.copyFrom(ChecksummedFile.read(cache.resolve("qemu")));
         if (known.startsWith(key)) {
           result.complete(VmSupport.parseFrom(known.substring(key.size())));
         }
@@ -146,7 +146,7 @@ final class Qemu {
       try {
         var kvm = Files.exists(Path.of("/dev/kvm")) && runsFast(program, "kvm", own);
         var found = ask(program, kvm);
-        CheckedFile.write(
+        ChecksummedFile.write(
             own.resolve("qemu"), key.concat(found.toByteString()).toByteArray(), false);
         AtomicFile.rename(own.resolve("qemu"), cache.resolve("qemu"));
         result.complete(found);

@@ -93,7 +93,7 @@ final class QemuCommand {
   }
 
   /// The first drive is the one to boot from, and the seed comes last.
-  void drive(DiskFiles.Drive drive) throws RuntimeRejection {
+  void drive(VmDiskFiles.Drive drive) throws RuntimeRejection {
     var disk = drive.disk();
     var base = drive.base();
     var top =

@@ -1,13 +1,13 @@
 package dev.skein.worker.vm;
 
 import com.google.gson.JsonElement;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.VmStatus;
-import dev.skein.worker.runtime.ExitStatus;
+import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.vm.guest.FileSystemFreeze;
@@ -66,7 +66,7 @@ public final class RunningVm {
   private final VmStatus status;
   private final RunningTask process;
   private final ProcessRuntime processes;
-  private final CompletableFuture<ExitStatus> exit = new CompletableFuture<>();
+  private final CompletableFuture<TaskExit> exit = new CompletableFuture<>();
   private final Object connecting = new Object();
   private volatile @Nullable Qmp qmp;
   private volatile @Nullable GuestAccess guest;
@@ -203,7 +203,7 @@ public final class RunningVm {
         var env = Objects.requireNonNull(spec().container()).spec().getEnvList();
         present =
             new GuestAccess(
-                ports, this::hasAgent, UserCommand.environment(false, env), clock.millis());
+                ports, this::hasAgent, ExecProcess.environment(false, env), clock.millis());
         guest = present;
       }
       return present;
@@ -253,7 +253,7 @@ public final class RunningVm {
 
   /// From now on nothing continues the guest once it is paused, in this daemon or a later one.
   public synchronized void hold() throws IOException {
-    CheckedFile.write(directory.hold(), new byte[0], true);
+    ChecksummedFile.write(directory.hold(), new byte[0], true);
   }
 
   /// Ends a [#hold], without continuing the guest.
@@ -334,7 +334,7 @@ public final class RunningVm {
   }
 
   /// Presses the power button until the grace period is over, then ends QEMU.
-  CompletableFuture<ExitStatus> stop(Duration grace) {
+  CompletableFuture<TaskExit> stop(Duration grace) {
     // The signal does nothing. This stop thaws a frozen QEMU, and kills one that does not quit.
     var killed = processes.stop(id(), Signal.CONT, grace.plus(QUIT_LIMIT));
     var over = process.exit().thenApply(_ -> false);
@@ -373,7 +373,7 @@ public final class RunningVm {
 
   /// Reports the end of QEMU as the task's, after the clean-up.
   void onEnd(Runnable cleanUp) {
-    Consumer<ExitStatus> ended =
+    Consumer<TaskExit> ended =
         end -> {
           close();
           var explained = explain(end);
@@ -386,7 +386,7 @@ public final class RunningVm {
     var _ = process.exit().thenAcceptAsync(ended, Thread.ofVirtual().name("machine-exit")::start);
   }
 
-  private ExitStatus explain(ExitStatus end) {
+  private TaskExit explain(TaskExit end) {
     var said = "";
     try {
       said = VmExit.lastWords(processes.directory(id()));

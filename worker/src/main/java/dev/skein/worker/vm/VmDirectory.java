@@ -3,7 +3,7 @@ package dev.skein.worker.vm;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -104,12 +104,13 @@ record VmDirectory(Path path) {
   }
 
   void write(StateFile note) throws IOException {
-    CheckedFile.write(path.resolve("machine"), new Gson().toJson(note).getBytes(UTF_8), false);
+    ChecksummedFile.write(path.resolve("machine"), new Gson().toJson(note).getBytes(UTF_8), false);
   }
 
   StateFile read() throws IOException {
     return new Gson()
-        .fromJson(new String(CheckedFile.read(path.resolve("machine")), UTF_8), StateFile.class);
+        .fromJson(
+            new String(ChecksummedFile.read(path.resolve("machine")), UTF_8), StateFile.class);
   }
 
   /// Removes the files that only a running VM needs.

@@ -3,8 +3,8 @@ package dev.skein.worker.vm;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.model.UserText;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.log.LogStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -32,14 +32,14 @@ final class VmExit {
   }
 
   /// @param verdict why the daemon has ended QEMU, or ""
-  static ExitStatus of(ExitStatus qemu, String lastWords, String verdict) {
+  static TaskExit of(TaskExit qemu, String lastWords, String verdict) {
     if (qemu.lost() || qemu.oomKilled()) {
       return qemu;
     }
     // QEMU exits with 0 after a signal, as it does after a power-off.
     var signalled = lastWords.contains("terminating on signal");
     if (signalled || (qemu.signal() != null && !verdict.isEmpty())) {
-      return ExitStatus.of(ExitStatus.LOST_CODE, false, qemu.at())
+      return TaskExit.of(TaskExit.LOST_CODE, false, qemu.at())
           .withMessage("task: " + (verdict.isEmpty() ? "QEMU was ended by a signal" : verdict));
     }
     if (qemu.success()) {

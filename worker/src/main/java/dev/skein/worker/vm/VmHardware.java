@@ -25,7 +25,7 @@ final class VmHardware {
   ///
   /// @param pins what the kept disk remembers; the spec overrides it
   static VmSpec of(
-      VmSpec spec, Map<String, String> labels, DiskFiles.@Nullable Pins pins, VmSupport node)
+      VmSpec spec, Map<String, String> labels, VmDiskFiles.@Nullable Pins pins, VmSupport node)
       throws RuntimeRejection {
     VmSpec.Builder hardware;
     try {

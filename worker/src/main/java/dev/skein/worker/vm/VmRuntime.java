@@ -12,14 +12,14 @@ import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.VmSupport;
 import dev.skein.worker.runtime.CommandResult;
-import dev.skein.worker.runtime.ExitStatus;
+import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.VmImages;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -211,7 +211,7 @@ public final class VmRuntime implements TaskRuntime {
   private RunningVm launch(
       String id, PreparedVm prepared, StartResources given, Map<String, Long> sizes, byte[] seed)
       throws RuntimeRejection, IOException {
-    var files = new DiskFiles(sizes);
+    var files = new VmDiskFiles(sizes);
     try {
       volumes.open(id, prepared.volumes());
       var vm = prepared.launch(processes(), given, files, seed);
@@ -352,8 +352,7 @@ public final class VmRuntime implements TaskRuntime {
 
   /// Stops a VM. [Signal#KILL] cuts its power, and any other signal presses its power button.
   @Override
-  public CompletableFuture<ExitStatus> stop(
-      String taskId, @Nullable Signal signal, Duration grace) {
+  public CompletableFuture<TaskExit> stop(String taskId, @Nullable Signal signal, Duration grace) {
     try {
       return vm(taskId).stop(Signal.KILL.equals(signal) ? Duration.ZERO : grace);
     } catch (NoSuchFileException e) {
@@ -379,12 +378,12 @@ public final class VmRuntime implements TaskRuntime {
   }
 
   @Override
-  public UserCommand exec(ExecRun run) throws RuntimeRejection, IOException {
+  public ExecProcess exec(ExecRun run) throws RuntimeRejection, IOException {
     return vm(run.getTarget()).guest(clock).exec(run.getConfig());
   }
 
   @Override
-  public UserCommand console(String taskId, Console console) throws RuntimeRejection, IOException {
+  public ExecProcess console(String taskId, Console console) throws RuntimeRejection, IOException {
     return vm(taskId).guest(clock).console(console);
   }
 

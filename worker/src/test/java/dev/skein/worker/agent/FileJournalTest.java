@@ -41,7 +41,7 @@ final class FileJournalTest {
     }
   }
 
-  private Journal.Memory read() throws IOException {
+  private AgentJournal.Memory read() throws IOException {
     try (var journal = FileJournal.open(directory)) {
       return journal.read();
     }
@@ -49,7 +49,7 @@ final class FileJournalTest {
 
   @Test
   void anEmptyDirectoryRemembersNothing() throws Exception {
-    assertThat(read()).isEqualTo(Journal.Memory.EMPTY);
+    assertThat(read()).isEqualTo(AgentJournal.Memory.EMPTY);
   }
 
   @Test
@@ -108,7 +108,7 @@ final class FileJournalTest {
       Files.deleteIfExists(directory.resolve(name));
       Files.createFile(Files.createDirectory(directory.resolve(name)).resolve("inside"));
     }
-    assertThat(read()).isEqualTo(Journal.Memory.EMPTY);
+    assertThat(read()).isEqualTo(AgentJournal.Memory.EMPTY);
 
     write();
 

@@ -11,7 +11,7 @@ import dev.skein.manager.session.log.LogBroker;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
 import dev.skein.overlay.AttachRequest;
-import dev.skein.overlay.Attachment;
+import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
@@ -180,7 +180,7 @@ public final class Lab implements AutoCloseable {
   final class Worker implements AutoCloseable {
     final String id;
     final TaskRuntime runtime;
-    final Journal journal;
+    final AgentJournal journal;
     final Agent agent;
     final List<Status> refusals = new CopyOnWriteArrayList<>();
     final List<Node> nodes = new CopyOnWriteArrayList<>();
@@ -190,7 +190,7 @@ public final class Lab implements AutoCloseable {
     private boolean killed;
     private boolean closed;
 
-    private Worker(String id, TaskRuntime runtime, Journal journal, String... known)
+    private Worker(String id, TaskRuntime runtime, AgentJournal journal, String... known)
         throws IOException {
       this.id = id;
       this.runtime = runtime;
@@ -288,10 +288,10 @@ public final class Lab implements AutoCloseable {
     if (store.state().node(id) == null) {
       node(id, NodeRole.NODE_ROLE_WORKER);
     }
-    return worker(id, new SimulatedRuntime(), Journal.none(), known);
+    return worker(id, new SimulatedRuntime(), AgentJournal.none(), known);
   }
 
-  Worker worker(String id, TaskRuntime runtime, Journal journal, String... known)
+  Worker worker(String id, TaskRuntime runtime, AgentJournal journal, String... known)
       throws IOException {
     var worker = new Worker(id, runtime, journal, known);
     workers.add(worker);
@@ -463,12 +463,12 @@ public final class Lab implements AutoCloseable {
     private final AtomicLong next = new AtomicLong(20_000);
 
     @Override
-    public Attachment attach(AttachRequest request) {
+    public TaskAddressAndPorts attach(AttachRequest request) {
       var given =
           request.ports().stream()
               .map(port -> port.toBuilder().setPublishedPort((int) next.incrementAndGet()).build())
               .toList();
-      return new Attachment("127.0.0.1", given);
+      return new TaskAddressAndPorts("127.0.0.1", given);
     }
 
     @Override

@@ -97,7 +97,7 @@ final class LogsTest {
             InstantSource.system());
     runtimes.add(runtime);
     lab.node(id, dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);
-    return lab.worker(id, runtime, Journal.none(), "m1");
+    return lab.worker(id, runtime, AgentJournal.none(), "m1");
   }
 
   /// What a client gets.

@@ -141,7 +141,7 @@ final class SessionTest {
           }
         };
     lab.node("w1", NodeRole.NODE_ROLE_WORKER);
-    lab.worker("w1", runtime, Journal.none(), "m1");
+    lab.worker("w1", runtime, AgentJournal.none(), "m1");
     lab.service("s1", List.of("sleep", "60"));
     lab.task("t1", "s1", "w1");
     pulling.await();

@@ -6,10 +6,10 @@ import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
 import dev.skein.worker.runtime.CommandResult;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -55,7 +55,7 @@ public class SimulatedRuntime implements TaskRuntime {
 
   /// Ends a task by itself.
   public void end(String taskId, int code) {
-    task(taskId).exit().complete(ExitStatus.of(code, false, Instant.EPOCH));
+    task(taskId).exit().complete(TaskExit.of(code, false, Instant.EPOCH));
   }
 
   private RunningTask task(String taskId) {
@@ -105,13 +105,11 @@ public class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public CompletableFuture<ExitStatus> stop(
-      String taskId, @Nullable Signal signal, Duration grace) {
+  public CompletableFuture<TaskExit> stop(String taskId, @Nullable Signal signal, Duration grace) {
     signalled.add(taskId);
     var exit = task(taskId).exit();
     exit.complete(
-        ExitStatus.of(
-            128 + (signal == null ? Signal.TERM : signal).number(), false, Instant.EPOCH));
+        TaskExit.of(128 + (signal == null ? Signal.TERM : signal).number(), false, Instant.EPOCH));
     return exit;
   }
 

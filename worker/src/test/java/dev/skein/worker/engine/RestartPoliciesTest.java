@@ -3,7 +3,7 @@ package dev.skein.worker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HostConfig;
 import java.io.IOException;
@@ -57,9 +57,9 @@ final class RestartPoliciesTest {
     var id = "a".repeat(64);
     var record = ContainerInfo.newBuilder().setHostConfig(host(policy, 0));
     record.getStateBuilder().setRunning(started);
-    CheckedFile.write(directory.resolve(id), record.build().toByteArray(), false);
-    NodeEngine.noteShutdown(directory, Set.of(id));
-    var after = ContainerInfo.parseFrom(CheckedFile.read(directory.resolve(id)));
+    ChecksummedFile.write(directory.resolve(id), record.build().toByteArray(), false);
+    DockerEngineServices.noteShutdown(directory, Set.of(id));
+    var after = ContainerInfo.parseFrom(ChecksummedFile.read(directory.resolve(id)));
     assertThat(after.getState().getRestarting()).isEqualTo(returns);
   }
 

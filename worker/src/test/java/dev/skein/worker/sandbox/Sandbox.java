@@ -1,7 +1,7 @@
 package dev.skein.worker.sandbox;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.image.registry.RegistryConfig;
 import dev.skein.worker.image.service.ImageService;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import java.io.IOException;
@@ -50,7 +50,7 @@ public record Sandbox(Path directory, PrivateRegistry registry, String image, Pa
         containerd.socket().toString(),
         ImageService.PRESSURE_VARIABLE,
         "100",
-        Registries.DIRECTORIES_VARIABLE,
+        RegistryConfig.DIRECTORIES_VARIABLE,
         directory.resolve("certs.d").toString());
   }
 

@@ -14,9 +14,9 @@ import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.testing.ReleaseOnly;
+import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources;
-import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.sandbox.Guest;
 import dev.skein.worker.sandbox.Sandbox;
@@ -82,7 +82,7 @@ class GuestTest {
     return ended.output();
   }
 
-  private static String read(UserCommand.Output output, String wanted) throws Exception {
+  private static String read(ExecProcess.Output output, String wanted) throws Exception {
     var bytes = ByteString.EMPTY;
     while (!bytes.toString(UTF_8).contains(wanted)) {
       bytes = bytes.concat(Objects.requireNonNull(output.read(), bytes.toString(UTF_8)));

@@ -22,7 +22,7 @@ class VmHardwareTest {
           .addAllCpuModels(List.of("486-v1", "Nehalem-v1", "qemu64-v1"))
           .build();
 
-  private static VmSpec hardware(String spec, DiskFiles.@Nullable Pins pins) throws Exception {
+  private static VmSpec hardware(String spec, VmDiskFiles.@Nullable Pins pins) throws Exception {
     return VmHardware.of(TextFormat.parse(spec, VmSpec.class), Map.of(), pins, NODE);
   }
 
@@ -32,7 +32,8 @@ class VmHardwareTest {
         .extracting(VmSpec::getMachineType, VmSpec::getCpuModel)
         .containsExactly("pc-q35-7.2", "Nehalem-v1");
     assertThat(
-            hardware("cpu_model: '486-v1'", new DiskFiles.Pins("", "", "pc-q35-6.0", "qemu64-v1")))
+            hardware(
+                "cpu_model: '486-v1'", new VmDiskFiles.Pins("", "", "pc-q35-6.0", "qemu64-v1")))
         .extracting(VmSpec::getMachineType, VmSpec::getCpuModel)
         .containsExactly("pc-q35-6.0", "486-v1");
   }
@@ -55,7 +56,7 @@ class VmHardwareTest {
         new QemuCommand("t", hardware("disk_bus: DISK_BUS_" + bus, null), ACCELERATOR_KVM);
     for (var index = 0; index < disks; index++) {
       var disk = new VmDisk("data" + index, "v", "disk.raw", 512, false, readOnly);
-      command.drive(new DiskFiles.Drive(disk, "s", Path.of("file"), null));
+      command.drive(new VmDiskFiles.Drive(disk, "s", Path.of("file"), null));
     }
   }
 

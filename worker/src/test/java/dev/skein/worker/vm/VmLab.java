@@ -8,9 +8,9 @@ import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.StartResources;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -118,7 +118,7 @@ public final class VmLab {
     return fetch(spec).prepare(spec).start(StartResources.of(null));
   }
 
-  static ExitStatus exitOf(RunningTask task) throws Exception {
+  static TaskExit exitOf(RunningTask task) throws Exception {
     return task.exit().get(2, TimeUnit.MINUTES);
   }
 

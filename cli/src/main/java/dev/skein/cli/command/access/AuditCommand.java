@@ -11,8 +11,8 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -35,8 +35,8 @@ public final class AuditCommand {
             "Show who changed what, and what was refused. A manager shows the records of all"
                 + " nodes, a worker its own. Filters: action, node, outcome, target, user.")
         .flags(
-            Filters.FILTER,
-            Filters.FORMAT,
+            ListingFlags.FILTER,
+            ListingFlags.FORMAT,
             Flag.string("since", "string", "Show only records since this time"),
             Flag.string("until", "string", "Show only records until this time"),
             Flag.string("tail", 'n', "number", "Show this many of the latest records")
@@ -52,9 +52,9 @@ public final class AuditCommand {
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    RequestTarget query = RequestTarget.of("/skein/v1/audit").filters(Filters.of(arguments));
-    Filters.time(context, arguments, "since", query);
-    Filters.time(context, arguments, "until", query);
+    RequestTarget query = RequestTarget.of("/skein/v1/audit").filters(ListingFlags.of(arguments));
+    ListingFlags.time(context, arguments, "since", query);
+    ListingFlags.time(context, arguments, "until", query);
     String tail = arguments.text("tail");
     JsonObject answer = client.object(query.withAny("tail", tail).toString());
     String format = arguments.text("format");

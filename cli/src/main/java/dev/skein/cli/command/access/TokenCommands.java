@@ -11,13 +11,13 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.model.Credential;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.model.GoDuration;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Times;
+import dev.skein.model.TokenCredential;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreatedToken;
 import dev.skein.proto.v1.Token;
@@ -87,7 +87,7 @@ public final class TokenCommands {
 
   private static Leaf ls() {
     return Leaf.of("[OPTIONS]", "List the tokens, and the links and sessions of the dashboard.")
-        .flags(Filters.FORMAT, Filters.QUIET)
+        .flags(ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein token ls", "skein token ls --format '{{.User}} {{.ExpiresAt}}'")
         .readOnly()
         .calls(UserCommands.explained(TokenCommands::list));
@@ -108,7 +108,7 @@ public final class TokenCommands {
                 token -> token.hasExpiresAt() ? Times.instant(token.getExpiresAt()).toString() : "")
             .column("Description", Token::getDescription);
     client.each(PATH, Token.getDefaultInstance(), listing::add);
-    return Filters.print(context, arguments, listing.sortBy("User"));
+    return ListingFlags.print(context, arguments, listing.sortBy("User"));
   }
 
   private static String expiry(Token token, Instant now) {
@@ -133,7 +133,7 @@ public final class TokenCommands {
             ForEachArgument.calling(
                 (context, _, client, ref) -> {
                   // The secret must reach neither an error nor the audit log.
-                  var id = ref.contains(Credential.PREFIX) ? ref.split("_", -1)[1] : ref;
+                  var id = ref.contains(TokenCredential.PREFIX) ? ref.split("_", -1)[1] : ref;
                   client.delete(RequestTarget.of(PATH, ForEachArgument.requireName(id)).toString());
                   context.println(id);
                 }));

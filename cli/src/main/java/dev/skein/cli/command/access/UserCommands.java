@@ -14,9 +14,9 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.CreatedObject;
@@ -88,7 +88,7 @@ public final class UserCommands {
 
   private static Leaf ls() {
     return Leaf.of("[OPTIONS]", "List the users. Filters: id, name, label.")
-        .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
+        .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein user ls")
         .readOnly()
         .calls(explained(UserCommands::list));
@@ -105,8 +105,8 @@ public final class UserCommands {
             .column("Shares", user -> text(user.getSpec().getSharesList()))
             .field(
                 "CreatedAt", "CREATED", user -> HumanUnits.ago(user.getCreatedAt(), context.now()));
-    client.each(Filters.target(PATH, arguments), User.getDefaultInstance(), listing::add);
-    return Filters.print(context, arguments, listing.sortBy("Name"));
+    client.each(ListingFlags.target(PATH, arguments), User.getDefaultInstance(), listing::add);
+    return ListingFlags.print(context, arguments, listing.sortBy("Name"));
   }
 
   private static Leaf update() {
@@ -185,7 +185,7 @@ public final class UserCommands {
 
   private static Leaf whoami() {
     return Leaf.of("[OPTIONS]", "Show who you are to the cluster, and what you may do.")
-        .flags(Filters.FORMAT, Flag.bool("quiet", 'q', "Print only the name"))
+        .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only the name"))
         .examples("skein user whoami", "skein user whoami --format '{{.Role}}'")
         .calls(
             explained(
@@ -198,7 +198,7 @@ public final class UserCommands {
                           .column("Stacks", each -> String.join(",", each.getStacksList()))
                           .column("Shares", each -> text(each.getSharesList()))
                           .column("Token", Principal::getTokenId);
-                  return Filters.print(context, arguments, listing.addAll(List.of(me)));
+                  return ListingFlags.print(context, arguments, listing.addAll(List.of(me)));
                 }));
   }
 

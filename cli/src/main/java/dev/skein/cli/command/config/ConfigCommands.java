@@ -4,7 +4,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.command.service.FileFlags;
+import dev.skein.cli.command.service.SecretAndConfigFlags;
 import dev.skein.cli.command.service.ServiceFlags;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
@@ -17,10 +17,10 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.InspectPrinter;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.progress.ServiceProgress;
 import dev.skein.model.TextFile;
@@ -170,7 +170,7 @@ public enum ConfigCommands {
         "/services",
         service -> {
           if (Json.at(service, "JobStatus") == null
-              && FileFlags.uses(Json.object(service, "Spec"), noun, name)) {
+              && SecretAndConfigFlags.uses(Json.object(service, "Spec"), noun, name)) {
             users.add(service.getAsJsonObject());
           }
         });
@@ -179,7 +179,7 @@ public enum ConfigCommands {
 
   private Leaf ls() {
     return Leaf.of("[OPTIONS]", worded("List the {noun}s."))
-        .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
+        .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples(worded("skein {noun} ls"), worded("skein {noun} ls --filter label=tier=front -q"))
         .readOnly()
         .calls(this::list);
@@ -194,8 +194,8 @@ public enum ConfigCommands {
             .column("CreatedAt", "CREATED", config -> ago(config, "CreatedAt", context.now()))
             .column("UpdatedAt", "UPDATED", config -> ago(config, "UpdatedAt", context.now()))
             .field("Labels", config -> String.join(",", Json.pairs(config, "Spec.Labels")));
-    client.each(Filters.target(path(), arguments), listing::add);
-    return Filters.print(context, arguments, listing);
+    client.each(ListingFlags.target(path(), arguments), listing::add);
+    return ListingFlags.print(context, arguments, listing);
   }
 
   private static String ago(JsonElement config, String field, Instant now) {
@@ -207,11 +207,11 @@ public enum ConfigCommands {
     return Leaf.of(
             worded("[OPTIONS] {NOUN} [{NOUN}...]"),
             worded("Show everything about {noun}s, as JSON."))
-        .flags(Inspection.FORMAT, Inspection.PRETTY)
+        .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
         .naming(naming)
         .examples(worded("skein {noun} inspect --pretty {name}"))
         .readOnly()
-        .calls(Inspection.of(noun, Inspection.below(path()), this::pretty));
+        .calls(InspectPrinter.of(noun, InspectPrinter.below(path()), this::pretty));
   }
 
   private String pretty(JsonObject config) {

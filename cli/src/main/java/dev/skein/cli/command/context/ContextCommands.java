@@ -5,7 +5,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ContextStore;
 import dev.skein.cli.client.ContextStore.Context;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.TlsFiles;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
@@ -17,13 +17,13 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.InspectPrinter;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.KeyValue;
-import dev.skein.model.KeyFiles;
+import dev.skein.model.PemKeyReader;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -96,10 +96,10 @@ public final class ContextCommands {
       CommandContext context, Arguments arguments, @Nullable String source, String description)
       throws IOException {
     Map<String, String> given = settings(arguments);
-    Endpoint endpoint;
+    DaemonAddress endpoint;
     TlsFiles tls;
     if (given.containsKey("host")) {
-      endpoint = UsageException.unless(() -> Endpoint.parse(given.getOrDefault("host", "")));
+      endpoint = UsageException.unless(() -> DaemonAddress.parse(given.getOrDefault("host", "")));
       tls = tls(given, endpoint);
     } else {
       String from = given.getOrDefault("from", source == null ? context.contextName() : source);
@@ -107,8 +107,8 @@ public final class ContextCommands {
       endpoint = copied.endpoint();
       tls = hasTls(given) ? tls(given, endpoint) : copied.tls();
     }
-    if (endpoint instanceof Endpoint.Unix(String path)) {
-      endpoint = Endpoint.unix(Path.of(path).toAbsolutePath());
+    if (endpoint instanceof DaemonAddress.Unix(String path)) {
+      endpoint = DaemonAddress.unix(Path.of(path).toAbsolutePath());
     }
     String name = arguments.argument(0);
     context
@@ -148,12 +148,12 @@ public final class ContextCommands {
     return given.containsKey("ca") || given.containsKey("cert") || given.containsKey("key");
   }
 
-  private static @Nullable TlsFiles tls(Map<String, String> given, Endpoint endpoint)
+  private static @Nullable TlsFiles tls(Map<String, String> given, DaemonAddress endpoint)
       throws IOException {
     if (!hasTls(given)) {
       return null;
     }
-    if (!(endpoint instanceof Endpoint.Tcp)
+    if (!(endpoint instanceof DaemonAddress.Tcp)
         || !given.keySet().containsAll(Set.of("ca", "cert", "key"))) {
       throw new UsageException("TLS needs a tcp:// host, and all of ca, cert and key");
     }
@@ -161,9 +161,9 @@ public final class ContextCommands {
         new TlsFiles(
             Path.of(given.get("ca")), Path.of(given.get("cert")), Path.of(given.get("key")));
     // Refuse wrong files while the user knows which were given.
-    var _ = KeyFiles.certificates(files.ca());
-    var _ = KeyFiles.certificates(files.cert());
-    var _ = KeyFiles.privateKey(files.key());
+    var _ = PemKeyReader.certificates(files.ca());
+    var _ = PemKeyReader.certificates(files.cert());
+    var _ = PemKeyReader.privateKey(files.key());
     return files;
   }
 
@@ -205,7 +205,7 @@ public final class ContextCommands {
                       .field("DockerEndpoint", "DOCKER ENDPOINT", Row::host)
                       .field("Error", Row::error)
                       .addAll(names.stream().map(name -> row(context, name)).toList());
-              return Filters.print(context, arguments, listing);
+              return ListingFlags.print(context, arguments, listing);
             });
   }
 
@@ -246,7 +246,7 @@ public final class ContextCommands {
 
   private static Leaf inspect() {
     return Leaf.of("[OPTIONS] [CONTEXT...]", "Show contexts, by default the current one.")
-        .flags(Inspection.FORMAT)
+        .flags(InspectPrinter.FORMAT)
         .naming(Naming.CONTEXTS)
         .examples("skein context inspect --format '{{.Endpoints.docker.Host}}' prod")
         .does(
@@ -265,7 +265,7 @@ public final class ContextCommands {
                     each ->
                         context
                             .out()
-                            .print(Inspection.text(arguments, each.getAsJsonObject(), "")));
+                            .print(InspectPrinter.text(arguments, each.getAsJsonObject(), "")));
               }
               return code;
             });

@@ -1,8 +1,8 @@
 package dev.skein.cli.command.copy;
 
-import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.command.stack.StackTarget;
+import dev.skein.cli.command.stack.StackArgument;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
@@ -13,9 +13,9 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.image.NativeCrypto;
 import dev.skein.host.archive.ConfinedTree;
-import dev.skein.host.archive.Packer;
-import dev.skein.host.archive.Unpacker;
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.archive.TarPacker;
+import dev.skein.host.archive.TarUnpacker;
+import dev.skein.host.file.PathHandle;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.CreatedCopy;
 import java.io.IOException;
@@ -80,7 +80,7 @@ public final class CopyCommand {
       throw new UsageException("--node and --old are for volumes");
     }
     if (!request.getTask().isEmpty()) {
-      request.setTask(StackTarget.resolve(context, request.getTask()));
+      request.setTask(StackArgument.resolve(context, request.getTask()));
     }
     var given = arguments.argument(to != null ? 0 : 1);
     var isStream = given.equals("-");
@@ -95,17 +95,19 @@ public final class CopyCommand {
         .setInward(to != null)
         .setNode(arguments.text("node", ""))
         .setOldCopy(arguments.is("old"));
-    if (client.endpoint() instanceof Endpoint.Tcp) {
+    if (client.endpoint() instanceof DaemonAddress.Tcp) {
       NativeCrypto.use();
     }
     var copy = client.post("/skein/v1/copies", request.build(), CreatedCopy.getDefaultInstance());
     var transfer = new CopyTransfer(context, client, copy);
-    try (var root = PinnedFile.open(Path.of("/"))) {
+    try (var root = PathHandle.open(Path.of("/"))) {
       var tree = new ConfinedTree(root);
       if (to != null) {
-        transfer.send(isStream ? System.in::transferTo : out -> Packer.packAll(tree, local, out));
+        transfer.send(
+            isStream ? System.in::transferTo : out -> TarPacker.packAll(tree, local, out));
       } else {
-        var unpacker = new Unpacker(tree, local, context.root() ? null : Unpacker.Owner.SELF, true);
+        var unpacker =
+            new TarUnpacker(tree, local, context.root() ? null : TarUnpacker.Owner.SELF, true);
         var name = ConfinedTree.baseName(request.getPath());
         transfer.receive(isStream ? in -> print(context, in) : in -> unpacker.copy(in, name));
       }

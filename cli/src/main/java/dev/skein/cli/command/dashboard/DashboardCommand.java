@@ -1,7 +1,7 @@
 package dev.skein.cli.command.dashboard;
 
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.DevClusterFinder;
-import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.client.SshChannel;
@@ -47,12 +47,12 @@ public final class DashboardCommand {
   ///
   /// @param user null for the caller
   public static String link(
-      CommandContext context, EngineClient client, Endpoint daemon, @Nullable String user)
+      CommandContext context, EngineClient client, DaemonAddress daemon, @Nullable String user)
       throws IOException {
     var local = DevClusterFinder.page(daemon, context.environment());
     var target = RequestTarget.of("/skein/v1/dashboard/link").withAny("user", user);
     target.withSwitch(
-        "loopback", local != null || (daemon instanceof Endpoint.Ssh && user == null));
+        "loopback", local != null || (daemon instanceof DaemonAddress.Ssh && user == null));
     var link = client.post(target, null, DashboardLink.getDefaultInstance());
     return local == null ? link.getUrl() : local + "/#" + URI.create(link.getUrl()).getFragment();
   }
@@ -67,13 +67,13 @@ public final class DashboardCommand {
     var link = URI.create(link(context, client, client.endpoint(), user));
     var isLoopback = link.getScheme().equals("http");
     var login = context.environment().getOrDefault("SSH_CONNECTION", "").split(" ", -1);
-    var tunnel = isLoopback && client.endpoint() instanceof Endpoint.Ssh ssh ? ssh : null;
+    var tunnel = isLoopback && client.endpoint() instanceof DaemonAddress.Ssh ssh ? ssh : null;
     // Opening another user's link here would use the link up.
     var opens = !arguments.is("no-open") && user == null;
     if (tunnel != null) {
       var port = SshChannel.forward(tunnel, link.getHost(), link.getPort());
       link = URI.create("http://127.0.0.1:" + port + "/#" + link.getFragment());
-    } else if (isLoopback && client.endpoint() instanceof Endpoint.Tcp manager) {
+    } else if (isLoopback && client.endpoint() instanceof DaemonAddress.Tcp manager) {
       adviseTunnel(context, link, manager.host());
     } else if (isLoopback && login.length == 4) {
       var account =

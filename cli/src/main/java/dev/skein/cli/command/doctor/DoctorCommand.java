@@ -45,7 +45,7 @@ public final class DoctorCommand {
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    Findings findings = new Findings();
+    FindingsPrinter findings = new FindingsPrinter();
     String format = arguments.text("format");
     // A wrong template fails before the checks take their time.
     findings.render(COLUMNS, format);
@@ -56,8 +56,8 @@ public final class DoctorCommand {
         findings.add(ask(client));
       }
       boolean failed =
-          findings.count(Findings.FAILED) > 0
-              || (arguments.is("strict") && findings.count(Findings.WARNING) > 0);
+          findings.count(FindingsPrinter.FAILED) > 0
+              || (arguments.is("strict") && findings.count(FindingsPrinter.WARNING) > 0);
       code = failed ? ExitCode.FAILURE : ExitCode.SUCCESS;
     } catch (UnreachableException e) {
       new OfflineChecks(context).examine(e, findings);
@@ -68,14 +68,17 @@ public final class DoctorCommand {
   }
 
   /// @return false if there is no temporary network, as on a worker or without a quorum
-  private static boolean withOverlay(CommandContext context, EngineClient client, Findings findings)
-      throws IOException {
+  private static boolean withOverlay(
+      CommandContext context, EngineClient client, FindingsPrinter findings) throws IOException {
     try {
-      new NetworkDoctor(context, client, findings).tryAllPairs();
+      new NetworkDoctorCommand(context, client, findings).tryAllPairs();
       return true;
     } catch (ApiException | UnknownOutcomeException e) {
       findings.add(
-          "(cluster)", "a temporary network", Findings.FAILED, String.valueOf(e.getMessage()));
+          "(cluster)",
+          "a temporary network",
+          FindingsPrinter.FAILED,
+          String.valueOf(e.getMessage()));
       return false;
     }
   }

@@ -1,13 +1,13 @@
 package dev.skein.cli.command.doctor;
 
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.DevClusterFinder;
-import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.host.log.DaemonLog;
-import dev.skein.host.log.Scrubber;
+import dev.skein.host.log.DaemonLogReader;
+import dev.skein.host.log.SecretScrubber;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +30,7 @@ final class OfflineChecks {
   private final @Nullable Path socket;
 
   OfflineChecks(CommandContext context) {
-    socket = context.endpoint() instanceof Endpoint.Unix unix ? Path.of(unix.path()) : null;
+    socket = context.endpoint() instanceof DaemonAddress.Unix unix ? Path.of(unix.path()) : null;
   }
 
   /// Asks a question that every daemon answers from its memory, to notice a hanging one soon.
@@ -42,7 +42,7 @@ final class OfflineChecks {
     }
   }
 
-  void examine(UnreachableException failure, Findings findings) {
+  void examine(UnreachableException failure, FindingsPrinter findings) {
     String detail = failure.getMessage() + "\n" + advice();
     try {
       List<String> lines = log().lines().toList();
@@ -50,9 +50,9 @@ final class OfflineChecks {
       detail +=
           " Its log ends with:\n  " + String.join("\n  ", last).replaceAll("[\\p{Cc}&&[^\n]]", " ");
     } catch (IOException e) {
-      findings.add(NODE, "log", Findings.SKIPPED, String.valueOf(e.getMessage()));
+      findings.add(NODE, "log", FindingsPrinter.SKIPPED, String.valueOf(e.getMessage()));
     }
-    findings.add(NODE, "daemon", Findings.FAILED, detail);
+    findings.add(NODE, "daemon", FindingsPrinter.FAILED, detail);
     if (socket != null) {
       // The places of the package and of `skein dev`.
       File data =
@@ -64,7 +64,7 @@ final class OfflineChecks {
         findings.add(
             NODE,
             "disk space",
-            Findings.FAILED,
+            FindingsPrinter.FAILED,
             data
                 + " has "
                 + HumanUnits.bytes(data.getUsableSpace())
@@ -86,11 +86,11 @@ final class OfflineChecks {
   /// The end of the log of the package's service, or of a node of `skein dev`, scrubbed.
   String log() throws IOException {
     if (SERVICE_SOCKET.equals(socket)) {
-      return new Scrubber().scrub(DaemonLog.ofJournal());
+      return new SecretScrubber().scrub(DaemonLogReader.ofJournal());
     }
     if (socket == null || !Files.isRegularFile(socket.resolveSibling("daemon.log"))) {
       throw new IOException("the place of this daemon's log is unknown");
     }
-    return new Scrubber().scrub(DaemonLog.ofFile(socket.resolveSibling("daemon.log")));
+    return new SecretScrubber().scrub(DaemonLogReader.ofFile(socket.resolveSibling("daemon.log")));
   }
 }

@@ -7,7 +7,7 @@ import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.proto.v1.StoredImageList;
@@ -22,7 +22,7 @@ final class ClusterImageListing {
 
   static int print(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    if (!Filters.of(arguments).isEmpty()) {
+    if (!ListingFlags.of(arguments).isEmpty()) {
       throw new UsageException("--filter can't be used with --cluster: give a repository instead");
     }
     boolean full = arguments.is("no-trunc") || arguments.is("digests");
@@ -46,7 +46,7 @@ final class ClusterImageListing {
         }
       }
     }
-    return Filters.print(context, arguments, listing);
+    return ListingFlags.print(context, arguments, listing);
   }
 
   /// The answer of a route that older daemons lack.

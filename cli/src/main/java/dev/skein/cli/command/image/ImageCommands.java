@@ -4,7 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.LoginStore;
+import dev.skein.cli.client.RegistryLoginStore;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
@@ -18,10 +18,10 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.InspectPrinter;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.ImageName;
@@ -46,14 +46,15 @@ public final class ImageCommands {
         "Manage the images of this node and of the cluster",
         Entry.ls("List the images", ImageCommands::ls),
         new Entry("pull", "Download an image from a registry", ImageCommands::pull),
-        new Entry("push", "Copy an image from your builder to the cluster", TransferCommands::push),
-        new Entry("load", "Load images from an archive", TransferCommands::load),
+        new Entry(
+            "push", "Copy an image from your builder to the cluster", ImageTransferCommands::push),
+        new Entry("load", "Load images from an archive", ImageTransferCommands::load),
         new Entry(
             "import",
             "Make an image of a root file system or a virtual machine",
-            TransferCommands::importFiles),
-        new Entry("tag", "Give an image another name", TransferCommands::tag),
-        new Entry("save", "Write images to an archive", TransferCommands::save),
+            ImageTransferCommands::importFiles),
+        new Entry("tag", "Give an image another name", ImageTransferCommands::tag),
+        new Entry("save", "Write images to an archive", ImageTransferCommands::save),
         new Entry("inspect", "Show everything about images", ImageCommands::inspect),
         Entry.rm("Remove images", ImageCommands::rm),
         new Entry("prune", "Remove unused images", ImageCommands::prune));
@@ -66,10 +67,10 @@ public final class ImageCommands {
         .flags(
             Flag.bool("cluster", "List the cluster's images, and the nodes that hold them"),
             Flag.bool("digests", "Show digests"),
-            Filters.FILTER,
-            Filters.FORMAT,
-            Filters.NO_TRUNC,
-            Filters.QUIET)
+            ListingFlags.FILTER,
+            ListingFlags.FORMAT,
+            ListingFlags.NO_TRUNC,
+            ListingFlags.QUIET)
         .naming(Naming.IMAGES)
         .examples(
             "skein image ls",
@@ -97,7 +98,7 @@ public final class ImageCommands {
             .field("CreatedAt", "CREATED AT", named -> named.created().toString())
             .field("Size", named -> HumanUnits.bytes(Json.number(named.image(), "Size", 0)))
             .field("Containers", named -> Json.text(named.image(), "Containers"));
-    Map<String, List<String>> filters = Filters.of(arguments);
+    Map<String, List<String>> filters = ListingFlags.of(arguments);
     arguments
         .positional()
         .forEach(name -> filters.computeIfAbsent("reference", _ -> new ArrayList<>()).add(name));
@@ -109,7 +110,7 @@ public final class ImageCommands {
         listing.add(new Named(image, name));
       }
     }
-    return Filters.print(context, arguments, listing);
+    return ListingFlags.print(context, arguments, listing);
   }
 
   /// An image under one of its names, which has a tag or a digest.
@@ -147,7 +148,7 @@ public final class ImageCommands {
       throw new UsageException("\"" + arguments.argument(0) + "\" is not a valid repository/tag");
     }
     ImageName name = ImageName.parse(arguments.argument(0));
-    client.useRegistryAuth(new LoginStore(context.environment()).get(name.host()));
+    client.useRegistryAuth(new RegistryLoginStore(context.environment()).get(name.host()));
     String target =
         RequestTarget.of("/images/create").with("fromImage", name.toString()).toString();
     try (var answer =
@@ -170,12 +171,12 @@ public final class ImageCommands {
 
   private static Leaf inspect() {
     return Leaf.of("[OPTIONS] IMAGE [IMAGE...]", "Show everything about images, as JSON.")
-        .flags(Inspection.FORMAT, Inspection.PRETTY)
+        .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
         .naming(Naming.IMAGES)
         .examples("skein image inspect --format '{{json .Config.Env}}' nginx:1.28")
         .readOnly()
         .calls(
-            Inspection.of(
+            InspectPrinter.of(
                 "image",
                 (client, _, name) ->
                     client.object(RequestTarget.of("/images", name).path("/json").toString()),
@@ -234,7 +235,7 @@ public final class ImageCommands {
         .flags(
             Flag.bool("all", 'a', "Also those with a tag"),
             Flag.bool("cluster", "Remove the cluster's images instead of this node's"),
-            Filters.FILTER.named("filter", "Only what matches: until=24h, label=KEY[=VALUE]"),
+            ListingFlags.FILTER.named("filter", "Only what matches: until=24h, label=KEY[=VALUE]"),
             Confirmation.FORCE)
         .examples(
             "skein image prune --all --filter until=720h", "skein image prune --cluster --all")
@@ -250,7 +251,7 @@ public final class ImageCommands {
         context,
         arguments,
         "This will remove all unused " + which + (all ? "." : " without a tag."))) {
-      Map<String, List<String>> filters = Filters.of(arguments);
+      Map<String, List<String>> filters = ListingFlags.of(arguments);
       filters.putIfAbsent("dangling", List.of(Boolean.toString(!all)));
       String route = cluster ? "/skein/v1/images/prune" : "/images/prune";
       EngineClient.Change<JsonElement> request =

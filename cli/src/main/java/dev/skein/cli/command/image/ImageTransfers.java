@@ -9,10 +9,10 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.image.BuildProgress;
 import dev.skein.cli.image.BuilderExport;
+import dev.skein.cli.image.CommandWorkspace;
 import dev.skein.cli.image.ImageBuilder;
 import dev.skein.cli.image.ImageUploader;
 import dev.skein.cli.image.UserCache;
-import dev.skein.cli.image.Workspace;
 import dev.skein.cli.vm.ImageImporter;
 import dev.skein.cli.vm.ImportWorkspace;
 import dev.skein.host.oci.Blob;
@@ -57,7 +57,7 @@ public final class ImageTransfers {
   public String push(ImageName name) throws IOException {
     var tag = name.familiar();
     var _ = uploads.missing(List.of());
-    try (var workspace = new Workspace()) {
+    try (var workspace = new CommandWorkspace()) {
       var builder =
           ImageBuilder.find(
               context.environment(), workspace, cache.scratch(), each -> each.inspect(tag) != null);
@@ -144,7 +144,7 @@ public final class ImageTransfers {
       throw new FailureException(
           "%1$s is a directory: pack it, as with \"tar -C %1$s -c . |\"".formatted(file));
     }
-    try (var workspace = new Workspace()) {
+    try (var workspace = new CommandWorkspace()) {
       var scratch =
           new ImportWorkspace(workspace, cache.scratch(), context.environment(), activity);
       var result = new ImageImporter(scratch, activity, settings, name).read(file, format);
@@ -198,7 +198,7 @@ public final class ImageTransfers {
       write(archive, file);
     } else {
       var target = Files.exists(file) ? file.toRealPath() : file.toAbsolutePath();
-      try (var workspace = new Workspace()) {
+      try (var workspace = new CommandWorkspace()) {
         var partial =
             workspace.directoryIn(target.resolveSibling("").toRealPath()).resolve("archive");
         write(archive, partial);

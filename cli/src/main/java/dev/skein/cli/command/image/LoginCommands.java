@@ -2,7 +2,7 @@ package dev.skein.cli.command.image;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.LoginStore;
+import dev.skein.cli.client.RegistryLoginStore;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -48,7 +48,7 @@ public final class LoginCommands {
       throw new UsageException(
           "--password-stdin needs --username, and does not go with --password");
     }
-    LoginStore store = new LoginStore(context.environment());
+    RegistryLoginStore store = new RegistryLoginStore(context.environment());
     String user =
         arguments.has("username")
             ? arguments.text("username")
@@ -105,7 +105,7 @@ public final class LoginCommands {
         .examples("skein logout ghcr.io")
         .does(
             (context, arguments) -> {
-              LoginStore store = new LoginStore(context.environment());
+              RegistryLoginStore store = new RegistryLoginStore(context.environment());
               String host = host(arguments);
               if (store.get(host).isEmpty()) {
                 context.println("Not logged in to " + host);

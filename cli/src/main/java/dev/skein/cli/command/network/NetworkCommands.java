@@ -5,7 +5,7 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.command.doctor.NetworkDoctor;
+import dev.skein.cli.command.doctor.NetworkDoctorCommand;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
@@ -17,10 +17,10 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.InspectPrinter;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.PrettyFields;
 import java.io.IOException;
 import java.util.List;
@@ -34,17 +34,17 @@ public final class NetworkCommands {
   public static Group group() {
     return new Group(
         "Manage networks, in which services find each other",
-        new Entry("create", "Create an overlay network", NetworkCreate::leaf),
+        new Entry("create", "Create an overlay network", NetworkCreateCommand::leaf),
         Entry.ls("List the networks", NetworkCommands::ls),
         new Entry("inspect", "Show everything about networks", NetworkCommands::inspect),
         Entry.rm("Remove networks", NetworkCommands::rm),
         new Entry("prune", "Remove all unused networks", NetworkCommands::prune),
-        new Entry("doctor", "Test the networks from node to node", NetworkDoctor::leaf));
+        new Entry("doctor", "Test the networks from node to node", NetworkDoctorCommand::leaf));
   }
 
   private static Leaf ls() {
     return Leaf.of("[OPTIONS]", "List the networks. A worker lists only those that it has joined.")
-        .flags(Filters.FILTER, Filters.FORMAT, Filters.NO_TRUNC, Filters.QUIET)
+        .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.NO_TRUNC, ListingFlags.QUIET)
         .examples("skein network ls", "skein network ls --filter dangling=true -q")
         .readOnly()
         .calls(NetworkCommands::list);
@@ -63,20 +63,20 @@ public final class NetworkCommands {
             .field("Internal", network -> Json.text(network, "Internal"))
             .field("Labels", network -> String.join(",", Json.pairs(network, "Labels")))
             .field("CreatedAt", "CREATED AT", network -> Json.text(network, "Created"))
-            .addAll(client.list(Filters.target("/networks", arguments)));
-    return Filters.print(context, arguments, listing);
+            .addAll(client.list(ListingFlags.target("/networks", arguments)));
+    return ListingFlags.print(context, arguments, listing);
   }
 
   private static Leaf inspect() {
     return Leaf.of("[OPTIONS] NETWORK [NETWORK...]", "Show everything about networks, as JSON.")
         .flags(
-            Inspection.FORMAT,
-            Inspection.PRETTY,
+            InspectPrinter.FORMAT,
+            InspectPrinter.PRETTY,
             Flag.bool("verbose", 'v', "Also show the services, and their tasks on all nodes"))
         .naming(Naming.NETWORKS)
         .examples("skein network inspect --pretty backend")
         .readOnly()
-        .calls(Inspection.of("network", NetworkCommands::fetch, NetworkCommands::pretty));
+        .calls(InspectPrinter.of("network", NetworkCommands::fetch, NetworkCommands::pretty));
   }
 
   private static JsonObject fetch(EngineClient client, Arguments arguments, String name)
@@ -130,7 +130,8 @@ public final class NetworkCommands {
   private static Leaf prune() {
     return Leaf.of("[OPTIONS]", "Remove all networks that no service or container uses.")
         .flags(
-            Filters.FILTER.named("filter", "Remove only what matches label=, label!= or until="),
+            ListingFlags.FILTER.named(
+                "filter", "Remove only what matches label=, label!= or until="),
             Confirmation.FORCE)
         .examples("skein network prune --force --filter until=24h")
         .calls(
@@ -141,7 +142,8 @@ public final class NetworkCommands {
                   "This will remove all networks that no service or container uses.")) {
                 return ExitCode.SUCCESS;
               }
-              JsonElement pruned = client.post(Filters.target("/networks/prune", arguments), null);
+              JsonElement pruned =
+                  client.post(ListingFlags.target("/networks/prune", arguments), null);
               List<String> deleted = Json.texts(pruned, "NetworksDeleted");
               if (!deleted.isEmpty()) {
                 context.println("Deleted Networks:");

@@ -3,7 +3,7 @@ package dev.skein.cli.command.node;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.command.service.ServiceUpdate;
+import dev.skein.cli.command.service.ServiceUpdateCommand;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.task.NodeLookup;
 import dev.skein.cli.command.task.StatsCommands;
@@ -30,12 +30,12 @@ public final class NodeCommands {
   public static Group group() {
     return new Group(
         "Manage the nodes of a swarm",
-        Entry.ls("List the nodes", NodeListing::leaf),
-        new Entry("inspect", "Show everything about nodes", NodeInspection::leaf),
+        Entry.ls("List the nodes", NodeListCommand::leaf),
+        new Entry("inspect", "Show everything about nodes", NodeInspectCommand::leaf),
         new Entry("ps", "List the tasks on nodes", NodeCommands::ps),
         new Entry("top", "Show what nodes and their tasks use", StatsCommands::node),
-        new Entry("promote", "Make nodes managers", NodeRoles::promote),
-        new Entry("demote", "Make managers workers", NodeRoles::demote),
+        new Entry("promote", "Make nodes managers", NodeRoleCommands::promote),
+        new Entry("demote", "Make managers workers", NodeRoleCommands::demote),
         new Entry("lead", "Make a manager the leader", NodeCommands::lead),
         new Entry("update", "Change a node", NodeCommands::update),
         Entry.rm("Remove nodes from the swarm", NodeCommands::rm));
@@ -92,7 +92,7 @@ public final class NodeCommands {
       throws IOException {
     RequestTarget query =
         RequestTarget.of("/nodes", Json.text(node, "ID")).path("/update").version(node);
-    ServiceUpdate.postAfterPreview(context, arguments, client, query, spec);
+    ServiceUpdateCommand.postAfterPreview(context, arguments, client, query, spec);
   }
 
   static Leaf update() {

@@ -10,8 +10,8 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteRoot;
 import dev.skein.proto.v1.RouteSummary;
@@ -35,7 +35,7 @@ public final class RouteCommands {
             "[OPTIONS]",
             "List the routes of all services, with their healthy replicas and their certificates."
                 + " 'skein service explain' says why a certificate is missing.")
-        .flags(Filters.FORMAT, Flag.bool("quiet", 'q', "Print only hosts and paths"))
+        .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only hosts and paths"))
         .examples("skein route ls", "skein route ls --format '{{.URL}} {{.Problem}}'")
         .readOnly()
         .calls(RouteCommands::list);
@@ -52,7 +52,7 @@ public final class RouteCommands {
             .field("URL", RouteSummary::getUrl)
             .field("Problem", RouteSummary::getProblem)
             .addAll(get(client, PATH, RouteList.getDefaultInstance()).getRoutesList());
-    return Filters.print(context, arguments, listing.sortBy("Route"));
+    return ListingFlags.print(context, arguments, listing.sortBy("Route"));
   }
 
   private static Leaf ca() {

@@ -3,7 +3,7 @@ package dev.skein.cli.command.service;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.LoginStore;
+import dev.skein.cli.client.RegistryLoginStore;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -90,7 +90,7 @@ final class ImagePinning {
 
   private static void sendLogin(CommandContext context, EngineClient client, String host)
       throws IOException {
-    JsonObject login = new LoginStore(context.environment()).get(host);
+    JsonObject login = new RegistryLoginStore(context.environment()).get(host);
     if (login.isEmpty()) {
       context.err().println("WARNING: you have no login to send; get one: skein login " + host);
     }

@@ -8,7 +8,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
-import dev.skein.cli.option.ListEditor;
+import dev.skein.cli.option.ListOptionEditor;
 import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
@@ -55,7 +55,7 @@ final class NetworkFlags {
   /// Applies all options but `--network-rm`. The daemon replaces names by ids.
   static void apply(JsonObject spec, Arguments arguments) {
     JsonArray networks = Json.array(spec, "TaskTemplate.Networks");
-    ListEditor.added(arguments, "network", JsonObject.class).forEach(networks::add);
+    ListOptionEditor.added(arguments, "network", JsonObject.class).forEach(networks::add);
     if (!networks.isEmpty()) {
       Json.make(spec, "TaskTemplate").add("Networks", networks);
     }

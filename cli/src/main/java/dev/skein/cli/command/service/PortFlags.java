@@ -8,7 +8,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ListEditor;
+import dev.skein.cli.option.ListOptionEditor;
 import dev.skein.cli.value.PortOption;
 import dev.skein.cli.value.PublishedPort;
 import java.util.ArrayList;
@@ -40,7 +40,7 @@ final class PortFlags {
   /// each other alone, so that one command can give a port several.
   private static void publish(JsonObject spec, Arguments arguments) {
     List<JsonElement> added = new ArrayList<>();
-    for (List<?> group : ListEditor.added(arguments, "publish", List.class)) {
+    for (List<?> group : ListOptionEditor.added(arguments, "publish", List.class)) {
       for (Object each : group) {
         PublishedPort port = (PublishedPort) each;
         JsonArray ports = Json.array(spec, "EndpointSpec.Ports");

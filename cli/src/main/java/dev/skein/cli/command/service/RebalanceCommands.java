@@ -14,8 +14,8 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.Poller;
 import dev.skein.model.UserText;
@@ -46,7 +46,7 @@ public final class RebalanceCommands {
             "[OPTIONS] SERVICE",
             "Spread a service's tasks evenly over the nodes that may have them. On each move the"
                 + " new task runs before the old one is stopped, whatever the update order is.")
-        .flags(DRY_RUN, MAX_MOVES, MOVE_VOLUMES, DETACH, Filters.FORMAT)
+        .flags(DRY_RUN, MAX_MOVES, MOVE_VOLUMES, DETACH, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service rebalance --dry-run web", "skein service rebalance web")
         .calls(
@@ -68,7 +68,7 @@ public final class RebalanceCommands {
             MOVE_VOLUMES,
             DETACH,
             Flag.bool("stop", "Stop the current rebalance"),
-            Filters.FORMAT)
+            ListingFlags.FORMAT)
         .examples(
             "skein swarm rebalance --dry-run",
             "skein swarm rebalance --max-moves 3 --detach",
@@ -104,7 +104,7 @@ public final class RebalanceCommands {
             MOVE_VOLUMES,
             DETACH,
             Flag.bool("stop", "Stop the current consolidation"),
-            Filters.FORMAT)
+            ListingFlags.FORMAT)
         .flags(ConsolidateByUsage.flags())
         .examples(
             "skein swarm consolidate --dry-run",

@@ -9,7 +9,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ListEditor;
+import dev.skein.cli.option.ListOptionEditor;
 import dev.skein.model.RouteText;
 import dev.skein.model.Routes;
 import dev.skein.model.Times;
@@ -42,7 +42,7 @@ final class RouteFlags {
           return index >= 0 && routes.remove(index) != null;
         });
     Set<String> added = new HashSet<>();
-    for (Route route : ListEditor.added(arguments, "route", Route.class)) {
+    for (Route route : ListOptionEditor.added(arguments, "route", Route.class)) {
       String address = Routes.address(route);
       if (!added.add(address)) {
         throw new UsageException("route " + address + " is given twice");

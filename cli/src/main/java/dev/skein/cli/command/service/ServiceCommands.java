@@ -25,21 +25,22 @@ public final class ServiceCommands {
   public static Group group() {
     return new Group(
         "Manage services",
-        new Entry("create", "Create a service", ServiceCreate::leaf),
-        Entry.ls("List the services", ServiceListing::leaf),
-        new Entry("ps", "List the tasks of services", ServiceTasks::leaf),
-        new Entry("inspect", "Show everything about services", ServiceInspection::leaf),
-        new Entry("explain", "Tell why services are not as desired", ServiceExplain::leaf),
-        new Entry("scale", "Set how many tasks services have", ServiceScale::leaf),
+        new Entry("create", "Create a service", ServiceCreateCommand::leaf),
+        Entry.ls("List the services", ServiceListCommand::leaf),
+        new Entry("ps", "List the tasks of services", ServicePsCommand::leaf),
+        new Entry("inspect", "Show everything about services", ServiceInspectCommand::leaf),
+        new Entry("explain", "Tell why services are not as desired", ServiceExplainCommand::leaf),
+        new Entry("scale", "Set how many tasks services have", ServiceScaleCommand::leaf),
         new Entry("stop", "Stop services, and remember their replicas", StopStartCommands::stop),
         new Entry("start", "Start stopped services", StopStartCommands::start),
-        new Entry("update", "Change a service", ServiceUpdate::leaf),
-        new Entry("autoscale", "Scale a service with its load", ServiceAutoscale::leaf),
+        new Entry("update", "Change a service", ServiceUpdateCommand::leaf),
+        new Entry("autoscale", "Scale a service with its load", ServiceAutoscaleCommand::leaf),
         new Entry("rebalance", "Spread a service's tasks evenly", RebalanceCommands::service),
         new Entry("stats", "Show what the tasks of a service use", StatsCommands::service),
-        new Entry("rollback", "Undo a service's last update", ServiceRollback::rollback),
-        new Entry("promote", "Continue an update after its canaries", ServiceRollback::promote),
-        new Entry("logs", "Show what tasks have printed", ServiceLogs::leaf),
+        new Entry("rollback", "Undo a service's last update", ServiceRollbackCommands::rollback),
+        new Entry(
+            "promote", "Continue an update after its canaries", ServiceRollbackCommands::promote),
+        new Entry("logs", "Show what tasks have printed", ServiceLogsCommand::leaf),
         Entry.rm("Remove services", ServiceCommands::rm));
   }
 

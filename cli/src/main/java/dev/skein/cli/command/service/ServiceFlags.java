@@ -1,7 +1,7 @@
 package dev.skein.cli.command.service;
 
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.option.NameOrder;
+import dev.skein.cli.option.FlagOrder;
 import dev.skein.cli.option.OptionGroup;
 import dev.skein.cli.option.ServiceOption;
 import dev.skein.cli.option.ServiceOptions;
@@ -69,7 +69,7 @@ public final class ServiceFlags {
     List<Flag> others = shared(false);
     others.addAll(List.of(PortFlags.PUBLISH, RouteFlags.ROUTE, NetworkFlags.NETWORK));
     others.add(Flag.list("env-file", "list", "Read environment variables from a file"));
-    others.addAll(FileFlags.create());
+    others.addAll(SecretAndConfigFlags.create());
     others.addAll(VmFlags.create());
     flags.addAll(sorted(others, CREATE_ORDER));
     return flags;
@@ -87,7 +87,7 @@ public final class ServiceFlags {
             "Add a route, or replace the one with its host and path: HOST[/PATH]:PORT[,OPTION...]",
             "Remove a route by HOST[/PATH]"));
     flags.addAll(NetworkFlags.update());
-    flags.addAll(FileFlags.update());
+    flags.addAll(SecretAndConfigFlags.update());
     flags.addAll(VmFlags.update());
     flags.addAll(List.of(ScheduleFlags.REMOVE, VolumeBackupFlags.REMOVE));
     flags.add(Flag.bool("force", "Replace all tasks although nothing has changed"));
@@ -126,6 +126,6 @@ public final class ServiceFlags {
   }
 
   private static List<Flag> sorted(List<Flag> flags, String first) {
-    return NameOrder.of(first + SHARED_ORDER).sort(flags, Flag::name);
+    return FlagOrder.of(first + SHARED_ORDER).sort(flags, Flag::name);
   }
 }

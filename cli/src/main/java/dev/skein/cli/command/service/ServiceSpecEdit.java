@@ -5,8 +5,8 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ContainerTypes;
-import dev.skein.cli.option.ListEditor;
+import dev.skein.cli.option.ContainerOptionTypes;
+import dev.skein.cli.option.ListOptionEditor;
 import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.option.SpecPart;
 import dev.skein.cli.value.KeyValue;
@@ -66,7 +66,7 @@ final class ServiceSpecEdit {
     if (mode.size() > 0 && !mode.has("Replicated")) {
       throw new UsageException(
           "replicas can only be used with replicated or replicated-job mode; this service is "
-              + ServiceListing.mode(mode));
+              + ServiceListCommand.mode(mode));
     }
     Json.make(mode, "Replicated").addProperty("Replicas", replicas);
   }
@@ -76,7 +76,7 @@ final class ServiceSpecEdit {
     if (!mode.has("ReplicatedJob")) {
       throw new UsageException(
           "max-concurrent can only be used with replicated-job mode; this service is "
-              + ServiceListing.mode(mode));
+              + ServiceListCommand.mode(mode));
     }
     Json.make(mode, "ReplicatedJob").addProperty("MaxConcurrent", concurrent);
   }
@@ -91,12 +91,12 @@ final class ServiceSpecEdit {
     for (String file : arguments.texts("env-file")) {
       added.addAll(KeyValue.environmentFile(Path.of(file), here));
     }
-    for (String text : ListEditor.added(arguments, "env", String.class)) {
+    for (String text : ListOptionEditor.added(arguments, "env", String.class)) {
       added.add(UsageException.unless(() -> KeyValue.environment(text, here)));
     }
     JsonArray all = Json.array(spec, CONTAINER + "Env");
     for (String variable : added) {
-      ContainerTypes.removeVariable(all, variable.split("=", 2)[0]);
+      ContainerOptionTypes.removeVariable(all, variable.split("=", 2)[0]);
       all.add(variable);
       Json.set(spec, CONTAINER + "Env", all);
     }

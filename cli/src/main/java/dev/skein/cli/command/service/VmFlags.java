@@ -9,7 +9,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ListEditor;
+import dev.skein.cli.option.ListOptionEditor;
 import dev.skein.cli.option.ServiceOption;
 import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.option.SpecPart;
@@ -126,7 +126,7 @@ final class VmFlags {
     mounts.addAll(arguments.all("disk", JsonObject.class));
     for (String flag : List.of("keep-disk", "disk-add")) {
       for (JsonObject disk : arguments.all(flag, JsonObject.class)) {
-        ListEditor.put(mounts, disk, VmFlags::target);
+        ListOptionEditor.put(mounts, disk, VmFlags::target);
       }
     }
   }

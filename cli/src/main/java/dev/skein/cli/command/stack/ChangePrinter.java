@@ -126,7 +126,7 @@ final class ChangePrinter {
 
   private static String shown(String value) {
     return DIGEST
-        .matcher(value.replace("@" + DeployedImages.UNKNOWN, " (a new build)"))
+        .matcher(value.replace("@" + DeploymentImagePinner.UNKNOWN, " (a new build)"))
         .replaceAll("$1");
   }
 }

@@ -11,21 +11,23 @@ public final class StackCommands {
   public static Group group() {
     return new Group(
         "Manage stacks: the services, networks, secrets and configs of Compose projects",
-        new Entry("deploy", List.of("up"), "Build and deploy a project", StackDeploy::deploy),
-        new Entry("diff", "Show what a deployment would change", StackDeploy::diff),
-        new Entry("config", "Print a project as Skein reads it", StackConfig::leaf),
-        new Entry("export", "Print a running stack as a Compose file", StackExport::leaf),
-        Entry.ls("List stacks", StackListings::stacks),
-        new Entry("services", "List the services of a stack", StackListings::services),
-        new Entry("ps", "List the tasks of a stack", StackListings::tasks),
-        new Entry("logs", "Show what a stack has printed", StackLogs::leaf),
-        new Entry("run", "Run a service's command once", StackRun::leaf),
-        new Entry("exec", "Run a command in a running service", StackControl::exec),
-        new Entry("stop", "Stop a stack's services", StackControl::stop),
-        new Entry("start", "Start a stack's stopped services", StackControl::start),
-        new Entry("restart", "Stop and start a stack's services", StackControl::restart),
-        new Entry("history", "List the revisions of a stack", StackRevisions::history),
-        new Entry("rollback", "Take a stack back to an earlier revision", StackRevisions::rollback),
-        new Entry("rm", List.of("remove", "down"), "Remove stacks", StackRemoval::leaf));
+        new Entry(
+            "deploy", List.of("up"), "Build and deploy a project", StackDeployCommands::deploy),
+        new Entry("diff", "Show what a deployment would change", StackDeployCommands::diff),
+        new Entry("config", "Print a project as Skein reads it", StackConfigCommand::leaf),
+        new Entry("export", "Print a running stack as a Compose file", StackExportCommand::leaf),
+        Entry.ls("List stacks", StackListCommands::stacks),
+        new Entry("services", "List the services of a stack", StackListCommands::services),
+        new Entry("ps", "List the tasks of a stack", StackListCommands::tasks),
+        new Entry("logs", "Show what a stack has printed", StackLogsCommand::leaf),
+        new Entry("run", "Run a service's command once", StackRunCommand::leaf),
+        new Entry("exec", "Run a command in a running service", StackControlCommands::exec),
+        new Entry("stop", "Stop a stack's services", StackControlCommands::stop),
+        new Entry("start", "Start a stack's stopped services", StackControlCommands::start),
+        new Entry("restart", "Stop and start a stack's services", StackControlCommands::restart),
+        new Entry("history", "List the revisions of a stack", StackHistoryCommands::history),
+        new Entry(
+            "rollback", "Take a stack back to an earlier revision", StackHistoryCommands::rollback),
+        new Entry("rm", List.of("remove", "down"), "Remove stacks", StackRemoveCommand::leaf));
   }
 }

@@ -6,7 +6,7 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.command.route.RoutingFlags;
+import dev.skein.cli.command.route.ClusterRoutingFlags;
 import dev.skein.cli.command.service.RebalanceCommands;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
@@ -93,14 +93,21 @@ public final class SwarmCommands {
         new Entry("join-token", "Show or change the tokens for joining", SwarmCommands::joinToken),
         new Entry("leave", "Leave the swarm", SwarmCommands::leave),
         new Entry("update", "Change the swarm's settings", SwarmCommands::update),
-        new Entry("ca", "Show or rotate the root certificate", SwarmCa::leaf),
-        new Entry("unlock", "Unlock this manager", SwarmLock::unlock),
-        new Entry("unlock-key", "Show or change the unlock key", SwarmLock::unlockKey),
-        new Entry("backup", "Save the swarm in a sealed file or a repository", SwarmBackup::backup),
-        new Entry("backup-inspect", "Verify a backup and show what it holds", SwarmBackup::inspect),
-        new Entry("restore", "Restore a lost swarm from a backup", SwarmBackup::restore),
-        new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackup::rejoin),
-        new Entry("upgrade", "Install another version of Skein, node by node", SwarmUpgrade::leaf),
+        new Entry("ca", "Show or rotate the root certificate", SwarmCaCommand::leaf),
+        new Entry("unlock", "Unlock this manager", SwarmUnlockCommands::unlock),
+        new Entry("unlock-key", "Show or change the unlock key", SwarmUnlockCommands::unlockKey),
+        new Entry(
+            "backup",
+            "Save the swarm in a sealed file or a repository",
+            SwarmBackupCommands::backup),
+        new Entry(
+            "backup-inspect",
+            "Verify a backup and show what it holds",
+            SwarmBackupCommands::inspect),
+        new Entry("restore", "Restore a lost swarm from a backup", SwarmBackupCommands::restore),
+        new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackupCommands::rejoin),
+        new Entry(
+            "upgrade", "Install another version of Skein, node by node", SwarmUpgradeCommand::leaf),
         new Entry("rebalance", "Spread the tasks of all services anew", RebalanceCommands::swarm),
         new Entry(
             "consolidate",
@@ -120,14 +127,14 @@ public final class SwarmCommands {
             HISTORY.byDefault("5"),
             SNAPSHOT_INTERVAL.byDefault("10000"),
             STRATEGY.byDefault("spread"),
-            SwarmLock.AUTOLOCK,
+            SwarmUnlockCommands.AUTOLOCK,
             POOL,
             POOL_MASK,
             DATA_PORT,
             Flag.bool(
                 "force-new-cluster",
                 "Recover from a lost quorum: keep the state, with this node as the only manager"))
-        .flags(RoutingFlags.all())
+        .flags(ClusterRoutingFlags.all())
         .examples(
             "skein swarm init",
             "skein swarm init --advertise-addr 192.168.99.100",
@@ -159,7 +166,7 @@ public final class SwarmCommands {
         "To add a manager to this swarm, run 'skein swarm join-token manager' and follow the"
             + " instructions.\n");
     if (arguments.is("autolock")) {
-      SwarmLock.printKey(context, client, false);
+      SwarmUnlockCommands.printKey(context, client, false);
     }
     return ExitCode.SUCCESS;
   }
@@ -172,8 +179,8 @@ public final class SwarmCommands {
     arguments.copy("auto-rebalance", spec, "Orchestration.AutoRebalance");
     arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
     arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
-    BackupFlags.apply(spec, arguments);
-    RoutingFlags.apply(spec, arguments);
+    ClusterBackupFlags.apply(spec, arguments);
+    ClusterRoutingFlags.apply(spec, arguments);
   }
 
   static Leaf join() {
@@ -346,9 +353,9 @@ public final class SwarmCommands {
             SNAPSHOT_INTERVAL,
             STRATEGY,
             AUTO_REBALANCE,
-            SwarmLock.AUTOLOCK)
-        .flags(BackupFlags.all())
-        .flags(RoutingFlags.all())
+            SwarmUnlockCommands.AUTOLOCK)
+        .flags(ClusterBackupFlags.all())
+        .flags(ClusterRoutingFlags.all())
         .examples(
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
@@ -360,13 +367,13 @@ public final class SwarmCommands {
             (context, arguments, client) -> {
               change(client, query -> {}, spec -> applySettings(spec, arguments));
               context.println("Swarm updated.");
-              if (BackupFlags.schedules(arguments)) {
+              if (ClusterBackupFlags.schedules(arguments)) {
                 context.println(
                     "'skein info' shows how backups go. Keep their passphrase outside the swarm"
                         + " too.");
               }
               if (arguments.is("autolock")) {
-                SwarmLock.printKey(context, client, false);
+                SwarmUnlockCommands.printKey(context, client, false);
               }
               return ExitCode.SUCCESS;
             });

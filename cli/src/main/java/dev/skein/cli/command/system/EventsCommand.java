@@ -12,8 +12,8 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.model.UserText;
 import dev.skein.template.Template;
 import java.io.IOException;
@@ -39,7 +39,7 @@ public final class EventsCommand {
   public static Leaf leaf() {
     return Leaf.of("[OPTIONS]", "Show what happens in the swarm, as it happens.")
         .flags(
-            Filters.FILTER,
+            ListingFlags.FILTER,
             Flag.string("format", "string", "Print with a template, or 'json'"),
             Flag.string("since", "string", "Also show events since this time"),
             Flag.string("until", "string", "Stop at this time"),
@@ -63,10 +63,10 @@ public final class EventsCommand {
             ? null
             : Template.parse(Listing.unescape(format), false);
     RequestTarget query = RequestTarget.of("/events");
-    Filters.time(context, arguments, "since", query);
-    Filters.time(context, arguments, "until", query);
+    ListingFlags.time(context, arguments, "since", query);
+    ListingFlags.time(context, arguments, "until", query);
     query.withAny("afterIndex", arguments.get("after-index", Long.class));
-    query.filters(Filters.of(arguments));
+    query.filters(ListingFlags.of(arguments));
     ZoneId zone = context.zone();
     try (Reader reader =
         new InputStreamReader(client.stream(query.toString()).body(), StandardCharsets.UTF_8)) {

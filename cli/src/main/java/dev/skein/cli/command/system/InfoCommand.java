@@ -2,14 +2,14 @@ package dev.skein.cli.command.system;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.command.swarm.BackupFlags;
+import dev.skein.cli.command.swarm.ClusterBackupFlags;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.InspectPrinter;
 import dev.skein.cli.framework.PrettyFields;
 import java.io.IOException;
 import java.util.TreeSet;
@@ -22,7 +22,7 @@ public final class InfoCommand {
     return Leaf.of(
             "[OPTIONS]",
             "Show the state of the daemon and its swarm, and what this node can't do and why.")
-        .flags(Inspection.FORMAT_ONE)
+        .flags(InspectPrinter.FORMAT_ONE)
         .examples("skein info", "skein info --format '{{.Swarm.LocalNodeState}}'")
         .readOnly()
         .calls(InfoCommand::run);
@@ -33,7 +33,7 @@ public final class InfoCommand {
     JsonObject info = client.object("/info");
     context
         .out()
-        .print(Inspection.text(arguments, info, words(info, client.endpoint().toString())));
+        .print(InspectPrinter.text(arguments, info, words(info, client.endpoint().toString())));
     return ExitCode.SUCCESS;
   }
 
@@ -73,7 +73,7 @@ public final class InfoCommand {
         }
         sheet.inner("Managers", Long.toString(Json.number(info, "Swarm.Managers", 0)));
         sheet.inner("Nodes", Long.toString(Json.number(info, "Swarm.Nodes", 0)));
-        BackupFlags.show(Json.object(info, "Swarm.Cluster"), sheet);
+        ClusterBackupFlags.show(Json.object(info, "Swarm.Cluster"), sheet);
       }
       sheet.innerIf("Node Address", Json.text(info, "Swarm.NodeAddr"));
       sheet.section(" Manager Addresses");

@@ -8,9 +8,9 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.InspectPrinter;
 import dev.skein.cli.framework.PrettyFields;
-import dev.skein.model.Release;
+import dev.skein.model.ReleaseInfo;
 import java.io.IOException;
 
 /// `skein version`
@@ -23,7 +23,7 @@ public final class VersionCommand {
   /// This program's version.
   public static String version() {
     try {
-      return Release.in(Release.home()).version();
+      return ReleaseInfo.in(ReleaseInfo.home()).version();
     } catch (IOException e) {
       return "unknown";
     }
@@ -31,7 +31,7 @@ public final class VersionCommand {
 
   public static Leaf leaf() {
     return Leaf.of("[OPTIONS]", "Show the versions of the client and of the daemon.")
-        .flags(Inspection.FORMAT_ONE)
+        .flags(InspectPrinter.FORMAT_ONE)
         .examples("skein version", "skein version --format '{{.Server.Version}}'")
         .readOnly()
         .does(VersionCommand::run);
@@ -51,7 +51,7 @@ public final class VersionCommand {
     } catch (UnreachableException e) {
       unreachable = e;
     }
-    context.out().print(Inspection.text(arguments, versions, words(versions)));
+    context.out().print(InspectPrinter.text(arguments, versions, words(versions)));
     if (unreachable != null) {
       context.out().flush();
       throw unreachable;

@@ -8,8 +8,8 @@ import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.proto.v1.NodeSample;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.Resources;
@@ -50,7 +50,7 @@ public final class StatsCommands {
     return Leaf.of(
             "[OPTIONS] SERVICE",
             "Show what the tasks of a service use now, and what goes through the mesh for it.")
-        .flags(NO_STREAM, Filters.FORMAT)
+        .flags(NO_STREAM, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service stats web", "skein service stats --no-stream --format json web")
         .calls(showing(StatsCommands::ofService));
@@ -64,7 +64,7 @@ public final class StatsCommands {
 
   public static Leaf everyTask() {
     return Leaf.of("[OPTIONS] [SERVICE...]", "Show what tasks use now, on all nodes.")
-        .flags(NO_STREAM, Filters.FORMAT)
+        .flags(NO_STREAM, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein stats", "skein stats --no-stream web db")
         .calls(showing(StatsCommands::ofTasks));
@@ -90,7 +90,7 @@ public final class StatsCommands {
   public static Leaf node() {
     return Leaf.of(
             "[OPTIONS] [NODE]", "Show what nodes use now; with a name, one node and its tasks.")
-        .flags(NO_STREAM, Filters.FORMAT)
+        .flags(NO_STREAM, ListingFlags.FORMAT)
         .naming(Naming.NODES)
         .examples("skein node top", "skein node top node-2", "skein node top --no-stream self")
         .calls(showing(StatsCommands::ofNode));
@@ -108,7 +108,7 @@ public final class StatsCommands {
 
   public static Leaf cluster() {
     return Leaf.of("[OPTIONS]", "Show what nodes and services use now.")
-        .flags(NO_STREAM, Filters.FORMAT)
+        .flags(NO_STREAM, ListingFlags.FORMAT)
         .examples("skein top", "skein top --no-stream")
         .calls(showing(StatsCommands::ofCluster));
   }

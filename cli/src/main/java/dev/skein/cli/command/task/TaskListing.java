@@ -11,8 +11,8 @@ import dev.skein.cli.format.Listing;
 import dev.skein.cli.format.NaturalOrder;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -23,10 +23,10 @@ import java.util.Map;
 public final class TaskListing {
   public static final List<Flag> FLAGS =
       List.of(
-          Filters.FILTER,
-          Filters.FORMAT,
+          ListingFlags.FILTER,
+          ListingFlags.FORMAT,
           Flag.bool("no-resolve", "Print ids rather than names"),
-          Filters.NO_TRUNC,
+          ListingFlags.NO_TRUNC,
           Flag.bool("quiet", 'q', "Print only ids of tasks"));
 
   private static final String TABLE =
@@ -44,7 +44,7 @@ public final class TaskListing {
     this.context = context;
     this.client = client;
     this.arguments = arguments;
-    this.filters = Filters.of(arguments);
+    this.filters = ListingFlags.of(arguments);
     this.full = arguments.is("no-trunc");
   }
 

@@ -2,10 +2,10 @@ package dev.skein.cli.command.vm;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.command.volume.JobProgress;
-import dev.skein.cli.command.volume.JobText;
-import dev.skein.cli.command.volume.MoveCommands;
 import dev.skein.cli.command.volume.VolumeBackupCommands;
+import dev.skein.cli.command.volume.VolumeJobProgress;
+import dev.skein.cli.command.volume.VolumeJobText;
+import dev.skein.cli.command.volume.VolumeMoveCommands;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
@@ -38,10 +38,10 @@ public final class MigrateCommand {
             Flag.of("rate", "bytes", "Copy at most this much in a second", Quantity::bytes),
             Flag.bool("cold", "If it can't migrate, restart it there, with its volumes"),
             Flag.bool("dry-run", "Only check the migration, and show where it would go"))
-        .flags(JobProgress.FLAGS)
+        .flags(VolumeJobProgress.FLAGS)
         .examples("skein task migrate erp", "skein task migrate erp.2 --to w2 --rate 50m")
         .calls(
-            MoveCommands.PATIENCE_SECONDS,
+            VolumeMoveCommands.PATIENCE_SECONDS,
             ClientAction.needing("the migration of tasks", MigrateCommand::migrate));
   }
 
@@ -57,7 +57,7 @@ public final class MigrateCommand {
     var task = RequestTarget.of("/skein/v1/tasks", arguments.name(0));
     var begun = VolumeBackupCommands.post(client, task.path("/migrate"), request.build());
     if (!request.getDryRun() && !begun.hasReplacement()) {
-      return JobProgress.follow(context, arguments, begun);
+      return VolumeJobProgress.follow(context, arguments, begun);
     }
     begun.getWarningsList().forEach(context::warn);
     if (begun.hasReplacement()) {
@@ -65,7 +65,8 @@ public final class MigrateCommand {
     }
     var job = begun.getJobs(0);
     context.println(
-        "Would %s %s.".formatted(JobText.migrates(job) ? "migrate" : "move", JobText.move(job)));
+        "Would %s %s."
+            .formatted(VolumeJobText.migrates(job) ? "migrate" : "move", VolumeJobText.move(job)));
     return ExitCode.SUCCESS;
   }
 

@@ -6,8 +6,8 @@ import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
@@ -24,7 +24,7 @@ final class ClusterVolumeListing {
 
   static int print(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var filters = Filters.of(arguments);
+    var filters = ListingFlags.of(arguments);
     for (var key : filters.keySet()) {
       if (!FILTERS.contains(key)) {
         throw new UsageException(
@@ -64,7 +64,7 @@ final class ClusterVolumeListing {
         }
       }
     }
-    return Filters.print(context, arguments, listing);
+    return ListingFlags.print(context, arguments, listing);
   }
 
   /// The volumes and old copies of a node, or of all nodes for the empty name.
@@ -82,7 +82,7 @@ final class ClusterVolumeListing {
 
   private static String status(ClusterVolume volume, CommandContext context) {
     if (volume.hasRetired()) {
-      return "old copy, kept " + JobText.until(volume.getRetired(), context.zone());
+      return "old copy, kept " + VolumeJobText.until(volume.getRetired(), context.zone());
     }
     var problem = volume.getBackupProblem();
     return Stream.of(volume.getStatus(), problem.isEmpty() ? "" : "backup " + problem)

@@ -26,10 +26,10 @@ public final class LostVolumeRestore {
     var earlier = VolumeJobList.newBuilder();
     client.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
         .filter(status -> status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE)
-        .filter(status -> !JobText.hasEnded(status))
+        .filter(status -> !VolumeJobText.hasEnded(status))
         .forEach(earlier::addJobs);
     // An interrupted command began these jobs. A job that fails is begun anew below.
-    if (JobProgress.follow(context, arguments, earlier.build()) == ExitCode.UNKNOWN) {
+    if (VolumeJobProgress.follow(context, arguments, earlier.build()) == ExitCode.UNKNOWN) {
       return ExitCode.UNKNOWN;
     }
     var members = client.names("/nodes", "ID").keySet();
@@ -49,7 +49,7 @@ public final class LostVolumeRestore {
           VolumeBackupCommands.post(
               client, RequestTarget.of("/skein/v1/volumes/restore"), request.build()));
     }
-    var code = JobProgress.follow(context, arguments, jobs.build());
+    var code = VolumeJobProgress.follow(context, arguments, jobs.build());
     jobs.getProblemsList().forEach(context::printError);
     return jobs.getProblemsCount() > 0 ? Math.max(code, ExitCode.FAILURE) : code;
   }

@@ -13,10 +13,10 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.InspectPrinter;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.model.GoDuration;
 import dev.skein.model.TextFile;
@@ -87,7 +87,7 @@ final class RepositoryCommands {
                           .setUrl(arguments.argument(1));
                   return report(
                       context,
-                      RepositoryWait.during(
+                      RepositoryWaitNotice.during(
                           context,
                           spec.getName(),
                           () -> save(client, RequestTarget.of(PATH), spec, arguments)));
@@ -114,7 +114,7 @@ final class RepositoryCommands {
               var name = arguments.name(0);
               return report(
                   context,
-                  RepositoryWait.during(
+                  RepositoryWaitNotice.during(
                       context, name, () -> client.change(() -> replace(client, name, arguments))));
             });
   }
@@ -165,7 +165,7 @@ final class RepositoryCommands {
                   var name = arguments.name(0);
                   var target = RequestTarget.of(PATH, name).path("/check").toString();
                   var error =
-                      RepositoryWait.during(
+                      RepositoryWaitNotice.during(
                               context,
                               name,
                               () -> client.post(target, null, Repository.getDefaultInstance()))
@@ -189,7 +189,7 @@ final class RepositoryCommands {
 
   private static Leaf ls() {
     return Leaf.of("[OPTIONS]", "List the repositories. Filters: id, name, label.")
-        .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
+        .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein volume repository ls")
         .readOnly()
         .calls(VolumeBackupCommands.ofNewDaemon(RepositoryCommands::list));
@@ -203,18 +203,19 @@ final class RepositoryCommands {
             .field("ID", Repository::getId)
             .field("Name", repository -> repository.getSpec().getName())
             .field("URL", repository -> repository.getSpec().getUrl());
-    client.each(Filters.target(PATH, arguments), Repository.getDefaultInstance(), listing::add);
-    return Filters.print(context, arguments, listing.sortBy("Name"));
+    client.each(
+        ListingFlags.target(PATH, arguments), Repository.getDefaultInstance(), listing::add);
+    return ListingFlags.print(context, arguments, listing.sortBy("Name"));
   }
 
   private static Leaf inspect() {
     return Leaf.of(
             "[OPTIONS] REPOSITORY [REPOSITORY...]", "Show everything about repositories, as JSON.")
-        .flags(Inspection.FORMAT)
+        .flags(InspectPrinter.FORMAT)
         .naming(NAMING)
         .examples("skein volume repository inspect nas")
         .readOnly()
-        .calls(Inspection.of("repository", Inspection.below(PATH), Json::writeIndented));
+        .calls(InspectPrinter.of("repository", InspectPrinter.below(PATH), Json::writeIndented));
   }
 
   private static Leaf rm() {

@@ -11,8 +11,8 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.model.BackupSettings;
 import dev.skein.model.CommandWords;
 import dev.skein.model.LetterCase;
@@ -64,8 +64,8 @@ public final class VolumeBackupCommands {
                 "command",
                 "Run this in the task first, such as a dump",
                 text -> CommandWords.split(text).toArray(String[]::new)))
-        .flags(JobProgress.FLAGS)
-        .naming(MoveCommands.VOLUMES)
+        .flags(VolumeJobProgress.FLAGS)
+        .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume backup data", "skein volume backup data --consistency stop")
         .calls(SECONDS, ofNewDaemon(VolumeBackupCommands::beginBackup));
   }
@@ -83,7 +83,7 @@ public final class VolumeBackupCommands {
       config.addAllCommand(List.of(command));
     }
     var name = arguments.name(0);
-    return JobProgress.follow(
+    return VolumeJobProgress.follow(
         context,
         arguments,
         post(client, RequestTarget.of(VOLUMES, name).path("/backup"), request.build()));
@@ -93,8 +93,8 @@ public final class VolumeBackupCommands {
     return Leaf.of(
             "[OPTIONS] [VOLUME]",
             "List the snapshots in the repositories, the newest first, whichever swarm made them.")
-        .flags(REPOSITORY, Filters.FORMAT, Filters.QUIET, Filters.NO_TRUNC)
-        .naming(MoveCommands.VOLUMES)
+        .flags(REPOSITORY, ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
+        .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume snapshots", "skein volume snapshots data")
         .calls(SECONDS, ofNewDaemon(VolumeBackupCommands::list));
   }
@@ -106,7 +106,7 @@ public final class VolumeBackupCommands {
             .with("name", String.join("", arguments.positional()))
             .with("repository", arguments.text("repository", ""));
     var found =
-        RepositoryWait.during(
+        RepositoryWaitNotice.during(
             context,
             arguments.text("repository", ""),
             () -> client.get(target, SnapshotList.getDefaultInstance()));
@@ -122,7 +122,7 @@ public final class VolumeBackupCommands {
             .column("Consistency", each -> BackupSettings.word(each.getConsistency()))
             .column("Repository", VolumeSnapshot::getRepository)
             .column("Swarm", VolumeSnapshot::getSwarm);
-    var code = Filters.print(context, arguments, listing.addAll(found.getSnapshotsList()));
+    var code = ListingFlags.print(context, arguments, listing.addAll(found.getSnapshotsList()));
     found.getWarningsList().forEach(context::printError);
     return found.getWarningsCount() > 0 ? ExitCode.FAILURE : code;
   }
@@ -145,7 +145,7 @@ public final class VolumeBackupCommands {
                           .setRepository(arguments.text("repository", ""))
                           .build();
                   var gone =
-                      RepositoryWait.during(
+                      RepositoryWaitNotice.during(
                           context,
                           request.getRepository(),
                           () ->
@@ -174,8 +174,8 @@ public final class VolumeBackupCommands {
             REPOSITORY,
             Flag.bool("dry-run", "Only show what would be restored, and where"),
             Confirmation.FORCE)
-        .flags(JobProgress.FLAGS)
-        .naming(MoveCommands.VOLUMES)
+        .flags(VolumeJobProgress.FLAGS)
+        .naming(VolumeMoveCommands.VOLUMES)
         .examples(
             "skein volume restore data --as data-copy",
             "skein volume restore data --snapshot 4bba301e --overwrite",
@@ -203,7 +203,7 @@ public final class VolumeBackupCommands {
     var target = RequestTarget.of(VOLUMES + "/restore");
     request.setDryRun(isDry || asks);
     var jobs =
-        RepositoryWait.during(
+        RepositoryWaitNotice.during(
             context, request.getRepository(), () -> post(client, target, request.build()));
     if (jobs.getJobsCount() + jobs.getProblemsCount() == 0) {
       context.println("No replica waits for the volumes of a lost node.");
@@ -213,7 +213,7 @@ public final class VolumeBackupCommands {
     }
     var code = ExitCode.SUCCESS;
     if (!request.getDryRun()) {
-      code = JobProgress.follow(context, arguments, jobs);
+      code = VolumeJobProgress.follow(context, arguments, jobs);
     } else {
       jobs.getWarningsList().forEach(context::warn);
     }
@@ -224,7 +224,7 @@ public final class VolumeBackupCommands {
         return ExitCode.FAILURE;
       }
       jobs = post(client, target, request.setDryRun(false).build());
-      code = JobProgress.follow(context, arguments, jobs);
+      code = VolumeJobProgress.follow(context, arguments, jobs);
       jobs.getProblemsList().forEach(context::printError);
     }
     return jobs.getProblemsCount() > 0 ? Math.max(code, ExitCode.FAILURE) : code;
@@ -238,7 +238,7 @@ public final class VolumeBackupCommands {
           "%s %s%s on %s from snapshot %.8s of %s, which is %s old (consistency: %s)."
               .formatted(
                   isPlan ? "Would restore" : "Restoring",
-                  JobText.restored(job, snapshot),
+                  VolumeJobText.restored(job, snapshot),
                   job.getClaimsCount() == 0 || snapshot.getReplicasCount() == 0
                       ? ""
                       : " of " + String.join(", ", snapshot.getReplicasList()),

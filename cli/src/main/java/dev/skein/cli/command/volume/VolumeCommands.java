@@ -15,10 +15,10 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.InspectPrinter;
+import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.PrettyFields;
 import java.io.IOException;
 import java.util.List;
@@ -40,17 +40,20 @@ public final class VolumeCommands {
         new Entry("inspect", "Show everything about volumes", VolumeCommands::inspect),
         Entry.rm("Remove volumes with their data", VolumeCommands::rm),
         new Entry("prune", "Remove unused volumes", VolumeCommands::prune),
-        new Entry("move", "Move a volume and its replicas to another node", MoveCommands::move),
+        new Entry(
+            "move", "Move a volume and its replicas to another node", VolumeMoveCommands::move),
         new Entry("backup", "Back up a volume", VolumeBackupCommands::backup),
         new Entry("forget", "Remove a backup of a volume", VolumeBackupCommands::forget),
         new Entry("snapshots", "List the backups of volumes", VolumeBackupCommands::snapshots),
         new Entry(
             "restore", "Restore a volume, or all of a lost node", VolumeBackupCommands::restore),
         new Entry("repository", "Manage the places for backups", RepositoryCommands::group),
-        new Entry("jobs", "List or follow moves, backups and restores", MoveCommands::jobs),
-        new Entry("cancel", "Undo an unfinished move, backup or restore", MoveCommands::cancel),
-        new Entry("recover", "Make a volume of an old copy", MoveCommands::recover),
-        new Entry("discard", "Delete the old copy that a move has left", MoveCommands::discard));
+        new Entry("jobs", "List or follow moves, backups and restores", VolumeMoveCommands::jobs),
+        new Entry(
+            "cancel", "Undo an unfinished move, backup or restore", VolumeMoveCommands::cancel),
+        new Entry("recover", "Make a volume of an old copy", VolumeMoveCommands::recover),
+        new Entry(
+            "discard", "Delete the old copy that a move has left", VolumeMoveCommands::discard));
   }
 
   private static Leaf create() {
@@ -81,7 +84,8 @@ public final class VolumeCommands {
             "[OPTIONS]",
             "List the volumes of this node. Filters: dangling, driver, label, name;"
                 + " with --cluster: dangling, name, node.")
-        .flags(Filters.FILTER, Filters.FORMAT, Flag.bool("quiet", 'q', "Print only names"))
+        .flags(
+            ListingFlags.FILTER, ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only names"))
         .flags(Flag.bool("cluster", "List all nodes' volumes, with sizes, replicas and backups"))
         .examples(
             "skein volume ls",
@@ -97,7 +101,7 @@ public final class VolumeCommands {
       return VolumeBackupCommands.ofNewDaemon(ClusterVolumeListing::print)
           .run(context, arguments, client);
     }
-    JsonObject found = client.object(Filters.target("/volumes", arguments));
+    JsonObject found = client.object(ListingFlags.target("/volumes", arguments));
     Json.texts(found, "Warnings").forEach(context::printError);
     Listing<JsonElement> listing =
         new Listing<JsonElement>("Name")
@@ -106,16 +110,17 @@ public final class VolumeCommands {
             .field("Scope", volume -> Json.text(volume, "Scope"))
             .field("Mountpoint", volume -> Json.text(volume, "Mountpoint"))
             .field("Labels", volume -> String.join(",", Json.pairs(volume, "Labels")));
-    return Filters.print(context, arguments, listing.addAll(Json.array(found, "Volumes")));
+    return ListingFlags.print(context, arguments, listing.addAll(Json.array(found, "Volumes")));
   }
 
   private static Leaf inspect() {
     return Leaf.of("[OPTIONS] VOLUME [VOLUME...]", "Show everything about volumes, as JSON.")
-        .flags(Inspection.FORMAT, Inspection.PRETTY)
+        .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
         .naming(Naming.VOLUMES)
         .examples("skein volume inspect --format '{{.Mountpoint}}' data")
         .readOnly()
-        .calls(Inspection.of("volume", Inspection.below("/volumes"), VolumeCommands::pretty));
+        .calls(
+            InspectPrinter.of("volume", InspectPrinter.below("/volumes"), VolumeCommands::pretty));
   }
 
   private static String pretty(JsonObject volume) {
@@ -160,7 +165,7 @@ public final class VolumeCommands {
         .flags(
             Flag.bool("all", 'a', "Remove unused named volumes too"),
             Confirmation.FORCE,
-            Filters.FILTER.named(
+            ListingFlags.FILTER.named(
                 "filter", "Only volumes with label=KEY[=VALUE] or label!=KEY[=VALUE]"))
         .examples("skein volume prune", "skein volume prune --all --filter label=tier=test")
         .calls(REMOVAL_SECONDS, VolumeCommands::removeUnused);
@@ -168,7 +173,7 @@ public final class VolumeCommands {
 
   private static int removeUnused(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    Map<String, List<String>> filters = Filters.of(arguments);
+    Map<String, List<String>> filters = ListingFlags.of(arguments);
     if (arguments.is("all")) {
       filters.put("all", List.of("true"));
     }

@@ -1,6 +1,6 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.model.ContainerSettings;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.ServiceSpec;
@@ -10,7 +10,7 @@ import java.util.ArrayList;
 final class ContainerKeys {
   private ContainerKeys() {}
 
-  static void map(Setting service, ServiceSpec.Builder spec) {
+  static void map(ComposeKey service, ServiceSpec.Builder spec) {
     for (var setting : service.entries()) {
       // Each key is checked alone, so that an error has its line.
       var part = OptionKeys.read(service, setting.name());

@@ -1,8 +1,8 @@
 package dev.skein.cli.compose.convert;
 
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.Diagnostics;
-import dev.skein.cli.compose.model.Project;
-import dev.skein.cli.compose.model.Setting;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
@@ -34,13 +34,14 @@ public record ConvertedStack(
 
   /// Converts a project to the stack of its name. The result is incomplete if `problems` then has
   /// errors.
-  public static ConvertedStack of(Project project, Diagnostics problems) {
+  public static ConvertedStack of(ComposeProject project, Diagnostics problems) {
     return of(project, problems, BindReport.getDefaultInstance());
   }
 
   /// The same for a cluster that may have volumes of the project's relative binds.
-  public static ConvertedStack of(Project project, Diagnostics problems, BindReport cluster) {
-    var root = Setting.root(project, problems);
+  public static ConvertedStack of(
+      ComposeProject project, Diagnostics problems, BindReport cluster) {
+    var root = ComposeKey.root(project, problems);
     // The number of services is checked first, because some rules compare all pairs of services.
     var services = root.get("services");
     if (services.entries().size() > OfflineSpecCheck.STACK_SERVICES) {
@@ -53,8 +54,8 @@ public record ConvertedStack(
     return new ProjectConverter(new StackNamespace(project), root, cluster).convert();
   }
 
-  public static boolean hasRelativeBinds(Project project) {
-    return !RelativeBinds.of(Setting.root(project, new Diagnostics())).isEmpty();
+  public static boolean hasRelativeBinds(ComposeProject project) {
+    return !RelativeBinds.of(ComposeKey.root(project, new Diagnostics())).isEmpty();
   }
 
   /// Returns the suffix of the image's or volume's name for a path of the project.

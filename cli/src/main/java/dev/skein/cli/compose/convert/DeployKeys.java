@@ -1,8 +1,8 @@
 package dev.skein.cli.compose.convert;
 
-import static dev.skein.cli.compose.model.Setting.require;
+import static dev.skein.cli.compose.model.ComposeKey.require;
 
-import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.model.ContainerSettings;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointSpec;
@@ -28,7 +28,7 @@ final class DeployKeys {
   private DeployKeys() {}
 
   /// @param job whether the service has to complete, whatever its mode says
-  static void map(Setting service, boolean job, Setting services, ServiceSpec.Builder spec) {
+  static void map(ComposeKey service, boolean job, ComposeKey services, ServiceSpec.Builder spec) {
     var deploy = service.get("deploy");
     spec.setMode(mode(service, job));
     var task = spec.getTaskTemplateBuilder();
@@ -64,7 +64,7 @@ final class DeployKeys {
     return spec.getMode().hasReplicatedJob() || spec.getMode().hasGlobalJob();
   }
 
-  private static ServiceMode.Builder mode(Setting service, boolean job) {
+  private static ServiceMode.Builder mode(ComposeKey service, boolean job) {
     var deploy = service.get("deploy");
     var count = deploy.get("replicas").isSet() ? deploy.get("replicas") : service.get("scale");
     var replicas = count.count();
@@ -92,7 +92,7 @@ final class DeployKeys {
     return mode;
   }
 
-  private static void resources(Setting service, ServiceSpec.Builder spec) {
+  private static void resources(ComposeKey service, ServiceSpec.Builder spec) {
     var resources = spec.getTaskTemplateBuilder().getResourcesBuilder();
     if (!service.get("cpus").isSet() && !service.at("deploy.resources.limits.cpus").isSet()) {
       var period = service.get("cpu_period").count().filter(each -> each > 0).orElse(CPU_PERIOD);
@@ -120,14 +120,14 @@ final class DeployKeys {
 
   /// Whether a service without `restart` is restarted even after exit code 0: its own `deploy` has
   /// more than resources, or the file has a key of `deploy` that only Swarm knows.
-  private static boolean hasSwarmsDefault(Setting service, Setting services) {
+  private static boolean hasSwarmsDefault(ComposeKey service, ComposeKey services) {
     return service.get("deploy").entries().stream().anyMatch(key -> !key.name().equals("resources"))
         || services.entries().stream()
             .flatMap(each -> each.get("deploy").entries().stream())
             .anyMatch(key -> !key.name().matches("resources|replicas|restart_policy"));
   }
 
-  private static void restart(Setting restart, String otherwise, TaskSpec.Builder task) {
+  private static void restart(ComposeKey restart, String otherwise, TaskSpec.Builder task) {
     var written = restart.textOr(otherwise);
     var onFailure = ON_FAILURE.matcher(written);
     if (onFailure.matches()) {
@@ -145,7 +145,7 @@ final class DeployKeys {
   }
 
   private static void rollout(
-      Setting service, String key, ServiceSpec.Builder spec, Consumer<UpdateConfig> setter) {
+      ComposeKey service, String key, ServiceSpec.Builder spec, Consumer<UpdateConfig> setter) {
     var given = service.at(key);
     if (given.isSet() && isJob(spec)) {
       given.warn("has no effect on a job, which runs anew when it changes");

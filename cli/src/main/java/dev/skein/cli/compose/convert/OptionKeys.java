@@ -2,7 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.option.ServiceOption;
 import dev.skein.cli.option.ServiceOptions;
 import dev.skein.proto.v1.ServiceSpec;
@@ -17,19 +17,19 @@ final class OptionKeys {
   private OptionKeys() {}
 
   /// Returns a spec with only what one key says. The spec is empty if the key has no row.
-  static ServiceSpec read(Setting service, String key) {
+  static ServiceSpec read(ComposeKey service, String key) {
     return read(service, key::equals);
   }
 
   /// Adds the keys directly below `parent` to a spec.
-  static void map(Setting service, String parent, ServiceSpec.Builder spec) {
+  static void map(ComposeKey service, String parent, ServiceSpec.Builder spec) {
     var prefix = parent + ".";
     spec.mergeFrom(
         read(service, key -> key.startsWith(prefix) && key.indexOf('.', prefix.length()) < 0));
   }
 
   /// The same for a mapping that the schema has not checked: refuses the keys that have no row.
-  static void mapStrictly(Setting service, String parent, ServiceSpec.Builder spec) {
+  static void mapStrictly(ComposeKey service, String parent, ServiceSpec.Builder spec) {
     service.at(parent).allowing(names(parent));
     map(service, parent, spec);
   }
@@ -44,7 +44,7 @@ final class OptionKeys {
         .toList();
   }
 
-  private static ServiceSpec read(Setting service, Predicate<String> keys) {
+  private static ServiceSpec read(ComposeKey service, Predicate<String> keys) {
     var json = new JsonObject();
     for (var option : OPTIONS) {
       if (keys.test(option.composeKey())) {

@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.option.ContainerTypes;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.option.ContainerOptionTypes;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.model.ComposeOnlyFields;
 import dev.skein.model.RuntimeKind;
@@ -28,16 +28,16 @@ import java.util.Map;
 final class ProjectConverter {
   private final StackNamespace namespace;
 
-  private final Setting root;
+  private final ComposeKey root;
   private final StackBuilds images;
   private final StackNetworks networks;
   private final StackFiles secrets;
   private final StackFiles configs;
   private final RelativeBinds binds;
   private final StackMounts mounts;
-  private final ServiceLinks links;
+  private final ServiceDependencies links;
 
-  ProjectConverter(StackNamespace namespace, Setting root, BindReport cluster) {
+  ProjectConverter(StackNamespace namespace, ComposeKey root, BindReport cluster) {
     this.namespace = namespace;
     this.root = root;
     images = new StackBuilds(namespace, root);
@@ -46,7 +46,7 @@ final class ProjectConverter {
     configs = new StackFiles(namespace, root.get("configs"), OfflineSpecCheck.CONFIG_BYTES);
     binds = new RelativeBinds(namespace, root, cluster);
     mounts = new StackMounts(namespace, root, binds);
-    links = new ServiceLinks(namespace.stack(), root.get("services"));
+    links = new ServiceDependencies(namespace.stack(), root.get("services"));
   }
 
   ConvertedStack convert() {
@@ -85,7 +85,7 @@ final class ProjectConverter {
     return new ConvertedStack(content.build(), images.builds(), binds.binds(), periods);
   }
 
-  private ServiceSpec.Builder spec(Setting service) {
+  private ServiceSpec.Builder spec(ComposeKey service) {
     var runtime = SkeinKeys.runtime(service);
     var image = images.written(service);
     if (image.isEmpty() && !runtime.hasImage()) {
@@ -131,7 +131,7 @@ final class ProjectConverter {
   }
 
   /// Lists the keys that Docker's client would drop, and that the managers can't know to keep.
-  private static List<String> composeOnly(Setting service) {
+  private static List<String> composeOnly(ComposeKey service) {
     var parts = new ArrayList<String>();
     for (var key : List.of(ComposeOnlyFields.SECURITY, ComposeOnlyFields.NETWORK)) {
       if (service.get(key).isSet()) {
@@ -147,7 +147,7 @@ final class ProjectConverter {
   }
 
   /// A job for each step of `pre_start`, and then the service. Each waits for the one before.
-  private List<StackService> withHooks(Setting service, ServiceSpec spec) {
+  private List<StackService> withHooks(ComposeKey service, ServiceSpec spec) {
     var all = new ArrayList<StackService>();
     var dependencies = links.dependencies(service);
     var before = new ArrayList<>(dependencies);
@@ -167,7 +167,7 @@ final class ProjectConverter {
 
   /// A step has the service's files, variables and networks, but none of its names, labels or
   /// ports.
-  private ServiceSpec hook(Setting hook, ServiceSpec service, String name) {
+  private ServiceSpec hook(ComposeKey hook, ServiceSpec service, String name) {
     var task = service.getTaskTemplate().toBuilder().clearRestartPolicy();
     task.getRestartPolicyBuilder().setCondition(RestartCondition.RESTART_CONDITION_NONE);
     task.getNetworksBuilderList()
@@ -185,7 +185,7 @@ final class ProjectConverter {
         .clearCommand()
         .clearArgs()
         .addAllArgs(hook.get("command").texts())
-        .addAllEnv(ContainerTypes.environment(hook.get("environment")))
+        .addAllEnv(ContainerOptionTypes.environment(hook.get("environment")))
         .clearHostname()
         .clearLabels()
         .putAllLabels(namespace.labels(Map.of()))

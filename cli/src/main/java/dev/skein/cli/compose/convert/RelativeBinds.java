@@ -2,9 +2,9 @@ package dev.skein.cli.compose.convert;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.cli.compose.model.Project;
-import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.framework.Failures;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeProject;
+import dev.skein.cli.framework.FailureMessages;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BindImageFiles;
 import dev.skein.proto.v1.BindReport;
@@ -41,7 +41,7 @@ final class RelativeBinds {
   private static final int NAMED_MAX = 5;
 
   private final StackNamespace namespace;
-  private final Setting root;
+  private final ComposeKey root;
   private final String outdated;
   private final @Nullable BindLayout layout;
   private final Set<Path> written = new HashSet<>();
@@ -49,7 +49,7 @@ final class RelativeBinds {
   private final Set<String> mounted = new TreeSet<>();
   private final Set<String> kept = new TreeSet<>();
 
-  RelativeBinds(StackNamespace namespace, Setting root, BindReport cluster) {
+  RelativeBinds(StackNamespace namespace, ComposeKey root, BindReport cluster) {
     this.namespace = namespace;
     this.root = root;
     var all = new HashSet<Path>();
@@ -65,10 +65,10 @@ final class RelativeBinds {
   }
 
   /// The relative binds of all services.
-  static List<Setting> of(Setting root) {
+  static List<ComposeKey> of(ComposeKey root) {
     return root.get("services").entries().stream()
         .flatMap(service -> service.get("volumes").items().stream())
-        .filter(volume -> volume.has(Project.RELATIVE))
+        .filter(volume -> volume.has(ComposeProject.RELATIVE))
         .toList();
   }
 
@@ -77,7 +77,7 @@ final class RelativeBinds {
   }
 
   /// @param mount has the bind's source and target
-  void map(Setting bind, MountSpec.Builder mount, ServiceSpec.Builder spec) {
+  void map(ComposeKey bind, MountSpec.Builder mount, ServiceSpec.Builder spec) {
     var source = Path.of(mount.getSource()).normalize();
     var kind = kind(bind, source, shown(source));
     spec.putShippedFrom(mount.getTarget(), source.toString());
@@ -153,11 +153,11 @@ final class RelativeBinds {
     return binds.computeIfAbsent(source, _ -> new BindImage(tag, source, layout != null, seeding));
   }
 
-  private static boolean hasPrivateFiles(Setting bind, BindImage shipment) {
+  private static boolean hasPrivateFiles(ComposeKey bind, BindImage shipment) {
     try {
       return new BindImageFiles(shipment).hasPrivateFiles();
     } catch (IOException e) {
-      bind.error(Failures.message(e));
+      bind.error(FailureMessages.message(e));
       return false;
     }
   }
@@ -177,7 +177,7 @@ final class RelativeBinds {
     NOTHING
   }
 
-  private static Kind kind(Setting bind, Path source, String shown) {
+  private static Kind kind(ComposeKey bind, Path source, String shown) {
     try {
       var attributes = Files.readAttributes(source, BasicFileAttributes.class);
       if (attributes.isRegularFile()) {
@@ -196,7 +196,9 @@ final class RelativeBinds {
       }
     } catch (IOException e) {
       bind.error(
-          "can't be shipped: " + Failures.message(e) + "; make it readable, or use a named volume");
+          "can't be shipped: "
+              + FailureMessages.message(e)
+              + "; make it readable, or use a named volume");
     }
     return Kind.NOTHING;
   }

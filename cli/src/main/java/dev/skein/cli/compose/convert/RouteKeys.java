@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.model.RouteText;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.Route;
@@ -16,16 +16,16 @@ final class RouteKeys {
   private RouteKeys() {}
 
   /// A route of a later file replaces the one with its host and path.
-  static List<Route> map(Setting service, StackFiles secrets) {
+  static List<Route> map(ComposeKey service, StackFiles secrets) {
     var routes = new LinkedHashMap<String, Route>();
-    var givenBy = new HashMap<String, Setting>();
+    var givenBy = new HashMap<String, ComposeKey>();
     for (var given : service.get(SkeinKeys.KEY).get("routes").items()) {
       given.check(
           () -> {
             var route = read(given).toBuilder();
             var address = Routes.address(route.build());
             var earlier = givenBy.put(address, given);
-            Setting.require(
+            ComposeKey.require(
                 earlier == null || !earlier.place().file().equals(given.place().file()),
                 "route " + address + " is given twice");
             if (!route.getCertificateSecret().isEmpty()) {
@@ -40,15 +40,16 @@ final class RouteKeys {
     return List.copyOf(routes.values());
   }
 
-  private static Route read(Setting given) {
-    if (!(given.value() instanceof Value.Mapping)) {
+  private static Route read(ComposeKey given) {
+    if (!(given.value() instanceof ComposeValue.Mapping)) {
       return RouteText.parse(given.text());
     }
     var options = new ArrayList<Map.Entry<String, String>>();
     for (var option : given.entries()) {
       // An unset variable must neither turn a switch on nor a check off.
       var values = option.texts();
-      Setting.require(!values.isEmpty() && !values.contains(""), option.name() + " needs a value");
+      ComposeKey.require(
+          !values.isEmpty() && !values.contains(""), option.name() + " needs a value");
       values.forEach(value -> options.add(Map.entry(option.name(), value)));
     }
     return RouteText.parse(options);

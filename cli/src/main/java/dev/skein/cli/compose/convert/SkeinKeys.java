@@ -1,8 +1,8 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.framework.HealthTests;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.framework.HealthCheckSyntax;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.Defaults;
 import dev.skein.model.RuntimeKind;
@@ -28,10 +28,10 @@ final class SkeinKeys {
 
   private SkeinKeys() {}
 
-  static RuntimeKind runtime(Setting service) {
+  static RuntimeKind runtime(ComposeKey service) {
     var given = service.get(KEY).get("runtime");
     var vm = service.get(KEY).get("vm");
-    if (vm.value() instanceof Value.Scalar ? vm.isTrue() : service.get(KEY).has("vm")) {
+    if (vm.value() instanceof ComposeValue.Scalar ? vm.isTrue() : service.get(KEY).has("vm")) {
       if (!given.textOr("vm").equals("vm")) {
         given.error("conflicts with vm: keep one of them");
       }
@@ -49,7 +49,7 @@ final class SkeinKeys {
   }
 
   /// @param spec already has what the service's other keys say
-  static void map(Setting service, ServiceSpec.Builder spec) {
+  static void map(ComposeKey service, ServiceSpec.Builder spec) {
     var keys = new TreeSet<>(OptionKeys.names(KEY));
     keys.addAll(List.of("health_http", "health_tcp", "keep_disk", "ports", "routes", "runtime"));
     var given = service.get(KEY).allowing(keys);
@@ -63,7 +63,7 @@ final class SkeinKeys {
       OptionKeys.mapStrictly(service, KEY + ".backup", spec);
       OptionKeys.mapStrictly(service, KEY + ".backup.keep", spec);
     }
-    if (given.get("schedule").value() instanceof Value.Scalar expression) {
+    if (given.get("schedule").value() instanceof ComposeValue.Scalar expression) {
       spec.getScheduleBuilder().setExpression(expression.text());
     } else if (given.get("schedule").isSet()) {
       spec.setSchedule(Schedule.getDefaultInstance());
@@ -83,8 +83,8 @@ final class SkeinKeys {
     }
     given
         .get("health_http")
-        .read(HealthTests::http)
-        .or(() -> given.get("health_tcp").read(HealthTests::tcp))
+        .read(HealthCheckSyntax::http)
+        .or(() -> given.get("health_tcp").read(HealthCheckSyntax::tcp))
         .ifPresent(
             test ->
                 task.getContainerSpecBuilder()
@@ -100,7 +100,7 @@ final class SkeinKeys {
     }
   }
 
-  private static void portOptions(Setting given, EndpointSpec.Builder endpoint) {
+  private static void portOptions(ComposeKey given, EndpointSpec.Builder endpoint) {
     given.allowing(
         "target",
         "published",

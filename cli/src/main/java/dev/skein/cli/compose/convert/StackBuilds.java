@@ -1,8 +1,8 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.image.BuildSpec;
-import dev.skein.cli.option.ContainerTypes;
+import dev.skein.cli.option.ContainerOptionTypes;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.GoDuration;
 import dev.skein.model.ImageName;
@@ -26,13 +26,13 @@ final class StackBuilds {
   private static final String SERVICE = "service:";
 
   private final StackNamespace namespace;
-  private final Setting root;
+  private final ComposeKey root;
   private final List<BuildSpec> builds = new ArrayList<>();
 
   /// The builds by each of their tags.
   private final Map<ImageName, BuildSpec> byTag = new HashMap<>();
 
-  StackBuilds(StackNamespace namespace, Setting root) {
+  StackBuilds(StackNamespace namespace, ComposeKey root) {
     this.namespace = namespace;
     this.root = root;
     for (var service : root.get("services").entries()) {
@@ -49,7 +49,7 @@ final class StackBuilds {
   }
 
   /// How long a service keeps the digest of its tag; empty for ever.
-  static Optional<Duration> pullPeriod(Setting service) {
+  static Optional<Duration> pullPeriod(ComposeKey service) {
     var policy = service.get("pull_policy");
     return switch (policy.text()) {
       case "missing", "never", "build" -> Optional.empty();
@@ -68,7 +68,7 @@ final class StackBuilds {
 
   private static Duration period(String text) {
     var parts = Pattern.compile("(?:([0-9]{1,4})w)?((?:[0-9]{1,6}[dhms])*)").matcher(text);
-    Setting.require(
+    ComposeKey.require(
         !text.isEmpty() && parts.matches(),
         "use always, missing, daily, weekly, or a period such as every_12h");
     var weeks = Duration.ofDays(parts.group(1) == null ? 0 : 7 * Long.parseLong(parts.group(1)));
@@ -80,7 +80,7 @@ final class StackBuilds {
   }
 
   /// A service's image as it is written, or Compose's name for what it builds.
-  String written(Setting service) {
+  String written(ComposeKey service) {
     var usual = LetterCase.lower(namespace.project().name() + "-" + service.name());
     var name = ImageName.isValid(usual) ? usual : StackNamespace.slug(usual, "image");
     return service.get("image").textOr(service.get("build").isSet() ? name + ":latest" : "");
@@ -97,7 +97,7 @@ final class StackBuilds {
   }
 
   /// Stack files often travel without their sources, and then name an image that has been pushed.
-  private static boolean hasFiles(Setting service) {
+  private static boolean hasFiles(ComposeKey service) {
     var build = service.get("build");
     var context = build.get("context").text();
     if (!context.startsWith("/")) {
@@ -116,7 +116,7 @@ final class StackBuilds {
     return false;
   }
 
-  private void add(Setting service) {
+  private void add(ComposeKey service) {
     var given = service.get("build");
     var names = new ArrayList<>(given.get("tags").texts());
     names.addFirst(written(service));
@@ -148,11 +148,11 @@ final class StackBuilds {
     builds.add(build);
   }
 
-  private BuildSpec build(Setting service, List<String> tags) {
+  private BuildSpec build(ComposeKey service, List<String> tags) {
     var given = service.get("build");
     var args = new TreeMap<String, String>();
     given.get("args").entries().stream()
-        .filter(Setting::isSet)
+        .filter(ComposeKey::isSet)
         .forEach(arg -> args.put(arg.name(), arg.text()));
     var contexts = new TreeMap<String, String>();
     given
@@ -178,7 +178,7 @@ final class StackBuilds {
   }
 
   /// An additional context, as builders take it.
-  private String context(Setting given) {
+  private String context(ComposeKey given) {
     if (!given.text().startsWith(SERVICE)) {
       return given.text();
     }
@@ -190,7 +190,7 @@ final class StackBuilds {
   }
 
   /// "" for an inline one. Like the builders, takes another usual name if there is no `Dockerfile`.
-  private static String dockerfile(Setting build) {
+  private static String dockerfile(ComposeKey build) {
     var context = build.get("context").text();
     var name = build.get("dockerfile").text();
     if (name.isEmpty() || !context.startsWith("/")) {
@@ -202,7 +202,7 @@ final class StackBuilds {
     return files.stream().filter(Files::exists).findFirst().orElse(files.getFirst()).toString();
   }
 
-  private Map<String, BuildSpec.Secret> secrets(Setting list) {
+  private Map<String, BuildSpec.Secret> secrets(ComposeKey list) {
     var secrets = new TreeMap<String, BuildSpec.Secret>();
     for (var given : list.items()) {
       var source = given.get("source").text();
@@ -224,7 +224,7 @@ final class StackBuilds {
     return secrets;
   }
 
-  private static List<String> options(Setting build) {
+  private static List<String> options(ComposeKey build) {
     var options = new ArrayList<String>();
     for (var key : List.of("target", "network")) {
       if (!build.get(key).text().isEmpty()) {
@@ -253,8 +253,8 @@ final class StackBuilds {
         .get("extra_hosts")
         .texts()
         .forEach(host -> options.add("--add-host=" + host.replaceFirst("=", ":")));
-    for (var limit : ContainerTypes.ulimits(build.get("ulimits"))) {
-      options.add("--ulimit=" + ContainerTypes.ulimitText(limit));
+    for (var limit : ContainerOptionTypes.ulimits(build.get("ulimits"))) {
+      options.add("--ulimit=" + ContainerOptionTypes.ulimitText(limit));
     }
     return options;
   }

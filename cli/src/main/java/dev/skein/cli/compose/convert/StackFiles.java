@@ -1,8 +1,8 @@
 package dev.skein.cli.compose.convert;
 
 import com.google.protobuf.ByteString;
-import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.framework.Failures;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.framework.FailureMessages;
 import dev.skein.model.TextFile;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.FileTarget;
@@ -22,7 +22,7 @@ import java.util.TreeMap;
 /// the secrets of builds stay on the client.
 final class StackFiles {
   private final StackNamespace namespace;
-  private final Setting declared;
+  private final ComposeKey declared;
   private final int bytesLimit;
   private final Map<String, ConfigSpec> used = new TreeMap<>();
 
@@ -34,7 +34,7 @@ final class StackFiles {
 
   /// @param declared the top-level `secrets` or `configs`
   /// @param bytesLimit the least size that managers refuse
-  StackFiles(StackNamespace namespace, Setting declared, int bytesLimit) {
+  StackFiles(StackNamespace namespace, ComposeKey declared, int bytesLimit) {
     this.namespace = namespace;
     this.declared = declared;
     this.bytesLimit = bytesLimit;
@@ -45,7 +45,7 @@ final class StackFiles {
   }
 
   /// A service's files, in the order of their names.
-  List<Reference> references(Setting service) {
+  List<Reference> references(ComposeKey service) {
     var references = new ArrayList<Reference>();
     for (var given : service.get(declared.name()).items()) {
       var source = given.get("source").text();
@@ -79,14 +79,14 @@ final class StackFiles {
     return name;
   }
 
-  private static String owner(Setting id) {
+  private static String owner(ComposeKey id) {
     if (!id.text().matches("[0-9]{0,9}")) {
       id.error("must be a number of up to 9 digits");
     }
     return id.textOr("0");
   }
 
-  private ConfigSpec spec(Setting object, String name) {
+  private ConfigSpec spec(ComposeKey object, String name) {
     var spec = ConfigSpec.newBuilder().setName(name);
     spec.putAllLabels(namespace.labels(object.get("labels").pairs()));
     object
@@ -107,11 +107,11 @@ final class StackFiles {
           default -> ByteString.copyFromUtf8(text);
         };
     var what = key.equals("content") ? "it" : text;
-    Setting.require(
+    ComposeKey.require(
         !data.isEmpty(),
         "%s is empty, and a cluster keeps no empty %s: give it at least a line break"
             .formatted(what, declared.name()));
-    Setting.require(
+    ComposeKey.require(
         data.size() < bytesLimit,
         "%s must be smaller than %d KiB: put it into the image, or mount it with a relative bind"
             .formatted(what, bytesLimit >> 10));
@@ -122,7 +122,7 @@ final class StackFiles {
     try {
       return ByteString.copyFrom(TextFile.firstBytes(file, bytesLimit));
     } catch (IOException e) {
-      throw new IllegalArgumentException(Failures.message(e), e);
+      throw new IllegalArgumentException(FailureMessages.message(e), e);
     }
   }
 

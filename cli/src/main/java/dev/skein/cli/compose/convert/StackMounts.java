@@ -1,9 +1,9 @@
 package dev.skein.cli.compose.convert;
 
-import static dev.skein.cli.compose.model.Setting.require;
+import static dev.skein.cli.compose.model.ComposeKey.require;
 
-import dev.skein.cli.compose.model.Project;
-import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.model.Mounts;
 import dev.skein.model.Quantity;
 import dev.skein.model.SharedVolumes;
@@ -27,16 +27,16 @@ final class StackMounts {
   private static final String SOCKET = "/var/run/docker.sock";
 
   private final StackNamespace namespace;
-  private final Setting root;
+  private final ComposeKey root;
   private final RelativeBinds relative;
 
-  StackMounts(StackNamespace namespace, Setting root, RelativeBinds relative) {
+  StackMounts(StackNamespace namespace, ComposeKey root, RelativeBinds relative) {
     this.namespace = namespace;
     this.root = root;
     this.relative = relative;
   }
 
-  void map(Setting service, ServiceSpec.Builder spec) {
+  void map(ComposeKey service, ServiceSpec.Builder spec) {
     // A later mount replaces an earlier one with the same target.
     var mounts = new LinkedHashMap<String, MountSpec>();
     for (var volume : volumes(service, new HashSet<>())) {
@@ -63,7 +63,7 @@ final class StackMounts {
   }
 
   private static void add(
-      Map<String, MountSpec> mounts, Setting written, MountSpec.Builder builder) {
+      Map<String, MountSpec> mounts, ComposeKey written, MountSpec.Builder builder) {
     var mount = builder.build();
     // Only managers can check what has placeholders.
     var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap().values();
@@ -73,10 +73,10 @@ final class StackMounts {
     mounts.put(mount.getTarget(), mount);
   }
 
-  private record Volume(Setting setting, boolean readOnly) {}
+  private record Volume(ComposeKey setting, boolean readOnly) {}
 
   /// What `volumes_from` gives a service, and then its own `volumes`.
-  private List<Volume> volumes(Setting service, Set<String> seen) {
+  private List<Volume> volumes(ComposeKey service, Set<String> seen) {
     var volumes = new ArrayList<Volume>();
     if (!seen.add(service.name())) {
       return volumes;
@@ -100,11 +100,11 @@ final class StackMounts {
     return volumes;
   }
 
-  private static boolean isAnonymous(Setting volume) {
+  private static boolean isAnonymous(ComposeKey volume) {
     return volume.get("type").text().equals("volume") && volume.get("source").text().isEmpty();
   }
 
-  private MountSpec.Builder mount(Setting given, ServiceSpec.Builder spec) {
+  private MountSpec.Builder mount(ComposeKey given, ServiceSpec.Builder spec) {
     var target = given.get("target").text();
     var mount =
         MountSpec.newBuilder()
@@ -115,7 +115,7 @@ final class StackMounts {
             .setConsistency(given.get("consistency").text());
     switch (given.get("type").text()) {
       case "bind" -> {
-        if (given.has(Project.RELATIVE)) {
+        if (given.has(ComposeProject.RELATIVE)) {
           relative.map(given, mount, spec);
         } else {
           bind(given, mount.setType(MountType.MOUNT_TYPE_BIND));
@@ -146,7 +146,7 @@ final class StackMounts {
   }
 
   /// Whether Compose creates the source of a bind: in the short form, and where `bind` allows it.
-  static boolean createsSource(Setting bind) {
+  static boolean createsSource(ComposeKey bind) {
     return bind.has("bind") && !bind.get("bind").get("create_host_path").isFalse();
   }
 
@@ -155,7 +155,7 @@ final class StackMounts {
     return directory.getNameCount() > 0 && (path + "/").startsWith(directory + "/");
   }
 
-  private void bind(Setting given, MountSpec.Builder mount) {
+  private void bind(ComposeKey given, MountSpec.Builder mount) {
     var inProject = isInProject(mount.getSource());
     if (inProject) {
       given.warn(
@@ -175,7 +175,7 @@ final class StackMounts {
     }
   }
 
-  private void volume(Setting given, MountSpec.Builder mount) {
+  private void volume(ComposeKey given, MountSpec.Builder mount) {
     var own = given.get("volume");
     var options =
         VolumeOptions.newBuilder()
@@ -212,7 +212,7 @@ final class StackMounts {
   }
 
   /// `PATH[:OPTION,...]`
-  private static MountSpec.Builder tmpfs(Setting given, String text) {
+  private static MountSpec.Builder tmpfs(ComposeKey given, String text) {
     var parts = text.split(":", 2);
     var mount = MountSpec.newBuilder().setType(MountType.MOUNT_TYPE_TMPFS).setTarget(parts[0]);
     var hasOwner = false;

@@ -1,23 +1,23 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Project;
-import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.model.LetterCase;
 import java.util.Map;
 import java.util.TreeMap;
 
 /// The names and labels that make objects part of a stack, as Docker's client writes them.
-record StackNamespace(Project project) {
+record StackNamespace(ComposeProject project) {
   String stack() {
     return project.name();
   }
 
   /// The name in the cluster of a network, volume, secret or config.
-  String name(Setting declared) {
+  String name(ComposeKey declared) {
     return declared.get("name").textOr(stack() + "_" + declared.name());
   }
 
-  static boolean isExternal(Setting declared) {
+  static boolean isExternal(ComposeKey declared) {
     return declared.get("external").isTrue();
   }
 

@@ -1,6 +1,6 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Setting;
+import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.value.PublishedPort;
 import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
@@ -35,11 +35,11 @@ final class StackNetworks {
           .thenComparing(port -> port.getPublishMode().name());
 
   private final StackNamespace namespace;
-  private final Setting declared;
+  private final ComposeKey declared;
   private final Map<String, NetworkSpec> used = new TreeMap<>();
   private final Map<String, String> portOwners = new HashMap<>();
 
-  StackNetworks(StackNamespace namespace, Setting declared) {
+  StackNetworks(StackNamespace namespace, ComposeKey declared) {
     this.namespace = namespace;
     this.declared = declared;
   }
@@ -49,8 +49,8 @@ final class StackNetworks {
     return used.values();
   }
 
-  void map(Setting service, ServiceSpec.Builder spec) {
-    if (ServiceLinks.isShared(service.get("network_mode"))) {
+  void map(ComposeKey service, ServiceSpec.Builder spec) {
+    if (ServiceDependencies.isShared(service.get("network_mode"))) {
       join(service, spec);
       return;
     }
@@ -95,7 +95,7 @@ final class StackNetworks {
   }
 
   /// A service in another's network has no way out of its own.
-  private static void join(Setting service, ServiceSpec.Builder spec) {
+  private static void join(ComposeKey service, ServiceSpec.Builder spec) {
     spec.getTaskTemplateBuilder().addNetworksBuilder().setTarget(Networks.NONE);
     var advice =
         "`network_mode: %s`: write it under that service"
@@ -113,7 +113,7 @@ final class StackNetworks {
   }
 
   /// A port of the routing mesh belongs to one service.
-  private void claim(Setting service, EndpointSpec endpoint) {
+  private void claim(ComposeKey service, EndpointSpec endpoint) {
     for (var port : endpoint.getPortsList()) {
       if (port.getPublishedPort() != 0 && port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST) {
         var number = Ports.text(port.getProtocol(), port.getPublishedPort());
@@ -128,7 +128,7 @@ final class StackNetworks {
   }
 
   /// The service's settings for each of its networks.
-  private static List<Setting> joined(Setting service) {
+  private static List<ComposeKey> joined(ComposeKey service) {
     var networks = service.get("networks");
     var listed = networks.entries();
     var mode = service.get("network_mode");
@@ -151,7 +151,7 @@ final class StackNetworks {
     return isProcess && !networks.get(DEFAULT).isSet() ? List.of() : List.of(networks.get(DEFAULT));
   }
 
-  private NetworkSpec spec(Setting network, String name) {
+  private NetworkSpec spec(ComposeKey network, String name) {
     var spec =
         NetworkSpec.newBuilder()
             .setName(name)
@@ -179,7 +179,7 @@ final class StackNetworks {
   }
 
   /// @param address for the ports that name none
-  private static List<PortConfig> ports(Setting list, String address) {
+  private static List<PortConfig> ports(ComposeKey list, String address) {
     var ports = new LinkedHashSet<PortConfig>();
     for (var given : list.items()) {
       if (ports.size() > PublishedPort.RANGE_MAX) {
@@ -213,7 +213,7 @@ final class StackNetworks {
   /// "" for all addresses.
   private static String hostAddress(String text) {
     var address = NumericAddress.parse(text);
-    Setting.require(
+    ComposeKey.require(
         text.isEmpty() || address.isPresent(), "invalid address '" + text + "': use an IP address");
     return address.isPresent() && !address.get().isAnyLocalAddress() ? text : "";
   }

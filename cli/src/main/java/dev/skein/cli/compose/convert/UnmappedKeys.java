@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeValue;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -112,14 +112,14 @@ final class UnmappedKeys {
   }
 
   /// Warns about, or refuses, all such keys of a project.
-  static void report(Setting root) {
+  static void report(ComposeKey root) {
     walk(root, "");
   }
 
   /// @param path with `*` for names, and without the indexes of lists
-  private static void walk(Setting setting, String path) {
+  private static void walk(ComposeKey setting, String path) {
     for (var item : setting.items()) {
-      if (!(item.value() instanceof Value.Mapping)) {
+      if (!(item.value() instanceof ComposeValue.Mapping)) {
         continue;
       }
       for (var entry : item.entries()) {
@@ -135,8 +135,8 @@ final class UnmappedKeys {
     }
   }
 
-  private static boolean applyRule(Setting setting, String key) {
-    var text = setting.value() instanceof Value.Scalar scalar ? scalar.text() : "";
+  private static boolean applyRule(ComposeKey setting, String key) {
+    var text = setting.value() instanceof ComposeValue.Scalar scalar ? scalar.text() : "";
     for (var rule : RULES.getOrDefault(key, List.of())) {
       if (Pattern.compile(rule.values, Pattern.DOTALL).matcher(text).matches()) {
         if (rule.refused) {

@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Setting;
-import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.value.VmValues;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.model.Quantity;
@@ -19,10 +19,10 @@ import java.util.List;
 record VmKeys(StackMounts mounts) {
   private static final String KEY = SkeinKeys.KEY + ".vm";
 
-  void map(Setting service, ServiceSpec.Builder spec) {
+  void map(ComposeKey service, ServiceSpec.Builder spec) {
     var given = service.at(KEY);
     var task = spec.getTaskTemplateBuilder().setVm(VmSpec.getDefaultInstance());
-    if (given.value() instanceof Value.Scalar) {
+    if (given.value() instanceof ComposeValue.Scalar) {
       return;
     }
     var keys = new ArrayList<>(OptionKeys.names(KEY));
@@ -47,7 +47,7 @@ record VmKeys(StackMounts mounts) {
   }
 
   /// Maps `x-skein.keep_disk`, which keeps the root of a system container.
-  void mapRoot(Setting own, TaskSpec.Builder task) {
+  void mapRoot(ComposeKey own, TaskSpec.Builder task) {
     if (own.has("keep_disk") && !own.get("system").isTrue()) {
       own.get("keep_disk").error("is for system containers: set system, or move it below vm");
     } else {
@@ -55,16 +55,16 @@ record VmKeys(StackMounts mounts) {
     }
   }
 
-  private void keep(Setting kept, ContainerSpec.Builder container, String... keys) {
+  private void keep(ComposeKey kept, ContainerSpec.Builder container, String... keys) {
     if (kept.isSet()) {
       container.addMounts(checked(kept, disk(kept, keys).setTarget(Vms.KEPT_TARGET)));
     }
   }
 
   /// A volume's key, or a mapping with these keys.
-  private MountSpec.Builder disk(Setting given, String... keys) {
+  private MountSpec.Builder disk(ComposeKey given, String... keys) {
     var mount = MountSpec.newBuilder().setType(MountType.MOUNT_TYPE_VOLUME);
-    var isShort = given.value() instanceof Value.Scalar;
+    var isShort = given.value() instanceof ComposeValue.Scalar;
     var source = isShort ? given.text() : given.allowing(keys).get("source").text();
     if (!source.isEmpty()) {
       mounts.declared(mount.setSource(source));
@@ -76,7 +76,7 @@ record VmKeys(StackMounts mounts) {
     return mount;
   }
 
-  private static MountSpec checked(Setting given, MountSpec.Builder disk) {
+  private static MountSpec checked(ComposeKey given, MountSpec.Builder disk) {
     if (!given.hasErrors()) {
       OfflineSpecCheck.problem(disk.build()).ifPresent(given::error);
     }

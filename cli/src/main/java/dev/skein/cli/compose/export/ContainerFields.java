@@ -2,7 +2,7 @@ package dev.skein.cli.compose.export;
 
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
-import dev.skein.cli.option.ContainerTypes;
+import dev.skein.cli.option.ContainerOptionTypes;
 
 /// Writes the parts of a container's spec that have no Compose key in [ServiceOptions].
 final class ContainerFields {
@@ -21,7 +21,7 @@ final class ContainerFields {
     return new YamlMapping()
         .put("image", container.take("Image"))
         .put("command", container.take("Args"))
-        .put("environment", ContainerTypes.environment(variables))
+        .put("environment", ContainerOptionTypes.environment(variables))
         .put("user", container.take("User"))
         .put("working_dir", container.without("Dir", usual.text("Dir")).take("Dir"))
         .put("privileged", container.take("Privileged"))

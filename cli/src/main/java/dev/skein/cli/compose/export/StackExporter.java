@@ -9,7 +9,7 @@ import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.compose.read.ProjectPrinter;
-import dev.skein.cli.option.NameOrder;
+import dev.skein.cli.option.FlagOrder;
 import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.Defaults;
@@ -35,8 +35,8 @@ public final class StackExporter {
       Pattern.compile("(.*)" + ConvertedStack.HOOK + "([0-9]{1,9})");
 
   /// The keys that precede a service's labels.
-  private static final NameOrder CONTAINER_KEYS =
-      NameOrder.of(
+  private static final FlagOrder CONTAINER_KEYS =
+      FlagOrder.of(
           """
           image entrypoint command environment hostname working_dir user group_add stop_signal
           stop_grace_period init tty stdin_open read_only privileged pid shm_size oom_score_adj
@@ -44,8 +44,8 @@ public final class StackExporter {
           * healthcheck
           """);
 
-  private static final NameOrder OWN_KEYS =
-      NameOrder.of(
+  private static final FlagOrder OWN_KEYS =
+      FlagOrder.of(
           """
           runtime vm system keep_disk health_http health_tcp ports aliases autoscale backup budget
           canary placement_strategy progress_deadline restart_backoff rollback_progress_deadline
@@ -224,7 +224,7 @@ public final class StackExporter {
     return service;
   }
 
-  private static YamlMapping sorted(YamlMapping block, NameOrder order) {
+  private static YamlMapping sorted(YamlMapping block, FlagOrder order) {
     var sorted = new YamlMapping();
     for (var entry : order.sort(List.copyOf(block.json().entrySet()), Map.Entry::getKey)) {
       sorted.json().add(entry.getKey(), entry.getValue());

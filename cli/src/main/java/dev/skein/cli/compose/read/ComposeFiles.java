@@ -2,11 +2,11 @@ package dev.skein.cli.compose.read;
 
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
+import dev.skein.cli.compose.model.ComposeProject;
+import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.compose.model.Diagnostics;
-import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.SourceLocation;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.framework.Failures;
+import dev.skein.cli.framework.FailureMessages;
 import dev.skein.cli.yaml.YamlDocument;
 import dev.skein.model.LetterCase;
 import dev.skein.model.TextFile;
@@ -52,7 +52,7 @@ public final class ComposeFiles {
 
   /// The project without its invalid values; null if nothing useful can be read. Either way,
   /// `problems` has the errors.
-  public static @Nullable Project load(ComposeOptions options, Diagnostics problems) {
+  public static @Nullable ComposeProject load(ComposeOptions options, Diagnostics problems) {
     try {
       return new ComposeFiles(options, problems).load();
     } catch (LoadContext.LimitException e) {
@@ -63,7 +63,7 @@ public final class ComposeFiles {
     }
   }
 
-  private @Nullable Project load() {
+  private @Nullable ComposeProject load() {
     var envFiles =
         options.envFiles().isEmpty() ? listed("COMPOSE_ENV_FILES", ",") : options.envFiles();
     var files = paths(options.files());
@@ -98,7 +98,7 @@ public final class ComposeFiles {
         options.profiles().isEmpty() ? listed("COMPOSE_PROFILES", ",") : options.profiles();
     var finished = new ProjectResolver(context, root, variables).finish(name, profiles);
     context.includedVariables.forEach(variables::putIfAbsent);
-    return new Project(
+    return new ComposeProject(
         name,
         directory,
         finished,
@@ -146,7 +146,7 @@ public final class ComposeFiles {
 
   /// Later files win over earlier files, and the environment over all.
   private void readVariables(List<Path> files) {
-    var found = new LinkedHashMap<String, Value>();
+    var found = new LinkedHashMap<String, ComposeValue>();
     for (var file : files) {
       EnvFile.read(context, file, null, "", false, variables::get, found);
     }
@@ -192,7 +192,7 @@ public final class ComposeFiles {
       var text = TextFile.read(System.in, "the text");
       return IncludeMerger.Source.parse(context, file, "standard input", text);
     } catch (IOException e) {
-      context.error(new SourceLocation("standard input", 0), "", Failures.message(e));
+      context.error(new SourceLocation("standard input", 0), "", FailureMessages.message(e));
       return null;
     }
   }

@@ -6,10 +6,10 @@ import static dev.skein.cli.compose.read.ValueAccess.items;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 import static dev.skein.cli.compose.read.ValueAccess.texts;
 
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Mapping;
-import dev.skein.cli.compose.model.Value.Scalar;
-import dev.skein.cli.compose.model.Value.Sequence;
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Mapping;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
+import dev.skein.cli.compose.model.ComposeValue.Sequence;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -35,7 +35,7 @@ final class ConsistencyCheck {
 
   private final LoadContext context;
   private final Mapping root;
-  private final SequencedMap<String, Value> services;
+  private final SequencedMap<String, ComposeValue> services;
   private final Set<String> inactive;
 
   /// @param inactive the services that no active profile includes
@@ -61,7 +61,7 @@ final class ConsistencyCheck {
     checkSources("configs", List.of("file", "environment", "content"));
   }
 
-  private void checkService(Value service, String key) {
+  private void checkService(ComposeValue service, String key) {
     var origins = List.of("image", "build", "provider", "extends");
     if (origins.stream()
             .noneMatch(origin -> has(service, origin) || context.failed(key + "." + origin))
@@ -95,12 +95,12 @@ final class ConsistencyCheck {
     }
   }
 
-  private static boolean has(Value record, String key) {
+  private static boolean has(ComposeValue record, String key) {
     var value = child(record, key);
     return value instanceof Scalar scalar ? !scalar.text().isEmpty() : value != null;
   }
 
-  private void checkReferences(Value service, String key) {
+  private void checkReferences(ComposeValue service, String key) {
     for (var section : ServiceSelection.SECTIONS) {
       var declared = entries(child(root, section)).keySet();
       var unknown = new HashSet<String>();
@@ -123,7 +123,8 @@ final class ConsistencyCheck {
             LoadContext.quoted(name) + " is not declared: " + advice);
       }
       entries(child(service, section)).keySet().removeAll(unknown);
-      for (var list : new Value[] {child(service, section), child(service, "build", section)}) {
+      for (var list :
+          new ComposeValue[] {child(service, section), child(service, "build", section)}) {
         if (list instanceof Sequence uses) {
           uses.items().removeIf(use -> unknown.contains(text(use, "source")));
         }
@@ -131,7 +132,7 @@ final class ConsistencyCheck {
     }
   }
 
-  private void checkDependencies(Value service, String key) {
+  private void checkDependencies(ComposeValue service, String key) {
     var dependencies = entries(child(service, "depends_on"));
     for (var entry : new LinkedHashMap<>(dependencies).entrySet()) {
       var name = entry.getKey();
@@ -161,7 +162,7 @@ final class ConsistencyCheck {
   }
 
   /// Docker's client knows no conditions, so a dependency with one is meant to count.
-  private void report(Value dependency, String key, String message) {
+  private void report(ComposeValue dependency, String key, String message) {
     if (text(dependency, "condition").equals("service_started")) {
       context.tolerate(dependency.place(), key, message);
     } else {
@@ -173,7 +174,7 @@ final class ConsistencyCheck {
   private void checkCircles() {
     var seen = new HashSet<String>();
     for (var start : services.keySet()) {
-      var path = new LinkedHashMap<String, Iterator<Map.Entry<String, Value>>>();
+      var path = new LinkedHashMap<String, Iterator<Map.Entry<String, ComposeValue>>>();
       if (seen.add(start)) {
         path.put(start, dependenciesOf(start));
       }
@@ -201,7 +202,7 @@ final class ConsistencyCheck {
     }
   }
 
-  private Iterator<Map.Entry<String, Value>> dependenciesOf(String name) {
+  private Iterator<Map.Entry<String, ComposeValue>> dependenciesOf(String name) {
     return entries(child(services.get(name), "depends_on")).entrySet().iterator();
   }
 

@@ -2,9 +2,9 @@ package dev.skein.cli.compose.read;
 
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
 import dev.skein.cli.compose.model.SourceLocation;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Scalar;
 import java.nio.file.Path;
 import java.util.SequencedMap;
 import java.util.function.Function;
@@ -23,7 +23,7 @@ final class EnvFile {
   private final String file;
   private final String text;
   private final Function<String, @Nullable String> outside;
-  private final SequencedMap<String, Value> found;
+  private final SequencedMap<String, ComposeValue> found;
   private int at;
   private int line = 1;
 
@@ -32,7 +32,7 @@ final class EnvFile {
       String file,
       String text,
       Function<String, @Nullable String> outside,
-      SequencedMap<String, Value> found) {
+      SequencedMap<String, ComposeValue> found) {
     this.context = context;
     this.file = file;
     this.text = text;
@@ -48,11 +48,11 @@ final class EnvFile {
   static void read(
       LoadContext context,
       Path file,
-      @Nullable Value from,
+      @Nullable ComposeValue from,
       String key,
       boolean raw,
       Function<String, @Nullable String> outside,
-      SequencedMap<String, Value> found) {
+      SequencedMap<String, ComposeValue> found) {
     var text = context.read(file, from, key);
     if (text != null) {
       new EnvFile(context, context.place(file).file(), text, outside, found).parse(raw);

@@ -6,12 +6,12 @@ import static dev.skein.cli.compose.read.ValueAccess.items;
 import static dev.skein.cli.compose.read.ValueAccess.put;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Empty;
+import dev.skein.cli.compose.model.ComposeValue.Mapping;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
+import dev.skein.cli.compose.model.ComposeValue.Sequence;
 import dev.skein.cli.compose.model.SourceLocation;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Empty;
-import dev.skein.cli.compose.model.Value.Mapping;
-import dev.skein.cli.compose.model.Value.Scalar;
-import dev.skein.cli.compose.model.Value.Sequence;
 import dev.skein.cli.compose.read.SchemaType.Kind;
 import dev.skein.cli.yaml.YamlDocument;
 import java.nio.file.Files;
@@ -86,7 +86,7 @@ final class IncludeMerger {
   private final List<Path> including;
 
   /// The services of the files that `extends` names.
-  private final Map<Path, SequencedMap<String, Value>> extended = new HashMap<>();
+  private final Map<Path, SequencedMap<String, ComposeValue>> extended = new HashMap<>();
 
   /// @param including the files whose `include` leads here
   IncludeMerger(
@@ -99,15 +99,15 @@ final class IncludeMerger {
 
   /// The merged files. The result shares no mapping with anything, and may be changed.
   Mapping of(List<Source> sources) {
-    Value merged = ValueAccess.mapping(new SourceLocation(sources.getFirst().shown(), 0));
+    ComposeValue merged = ValueAccess.mapping(new SourceLocation(sources.getFirst().shown(), 0));
     for (var source : sources) {
       var version = source.topLevel("version");
       if (version != null && version.getValue().startsWith("3")) {
         context.stackFile();
       }
       for (var document : source.documents()) {
-        Value file =
-            new DocumentReader(context, source.shown(), directory, variables).read(document);
+        ComposeValue file =
+            new ComposeYamlReader(context, source.shown(), directory, variables).read(document);
         for (var include : items(entries(file).remove("include"))) {
           file = ValueMerger.of(context, ComposeSchema.FILE, included(include, source), file);
         }
@@ -121,7 +121,7 @@ final class IncludeMerger {
     return new Mapping(merged.place(), entries(completed(merged, ComposeSchema.FILE, "")));
   }
 
-  private @Nullable Source source(Value path, String key) {
+  private @Nullable Source source(ComposeValue path, String key) {
     if (text(path).matches(".*/(oci|https?|git|ssh):/.*|.*/git@.*")) {
       context.error(path.place(), key, "only local files are read: download the file");
       return null;
@@ -130,7 +130,7 @@ final class IncludeMerger {
     return Source.parse(context, file, context.place(file).file(), context.read(file, path, key));
   }
 
-  private @Nullable Value included(Value include, Source from) {
+  private @Nullable ComposeValue included(ComposeValue include, Source from) {
     var chain = new ArrayList<>(including);
     chain.add(from.path());
     var sources = new ArrayList<Source>();
@@ -161,8 +161,8 @@ final class IncludeMerger {
     return project;
   }
 
-  private Map<String, String> variablesOf(Value include, Path home) {
-    var found = new LinkedHashMap<String, Value>();
+  private Map<String, String> variablesOf(ComposeValue include, Path home) {
+    var found = new LinkedHashMap<String, ComposeValue>();
     var files = items(child(include, "env_file"));
     if (files.isEmpty() && Files.isRegularFile(home.resolve(".env"))) {
       files = List.of(new Scalar(include.place(), home.resolve(".env").toString()));
@@ -196,8 +196,8 @@ final class IncludeMerger {
   /// Replaces a service by its merger with the service that it extends.
   ///
   /// @param chain the `extends` that lead here
-  private @Nullable Value extend(
-      SequencedMap<String, Value> services, String name, List<Value> chain) {
+  private @Nullable ComposeValue extend(
+      SequencedMap<String, ComposeValue> services, String name, List<ComposeValue> chain) {
     var service = services.get(name);
     var link = child(service, "extends");
     if (service == null || !(link instanceof Mapping)) {
@@ -213,7 +213,7 @@ final class IncludeMerger {
     var file = child(link, "file");
     var others = file == null ? services : servicesOf(file, key);
     var wanted = text(link, "service");
-    Value base = null;
+    ComposeValue base = null;
     if (others != null && others.containsKey(wanted)) {
       base = extend(others, wanted, chain);
     } else if (others != null) {
@@ -234,12 +234,13 @@ final class IncludeMerger {
     return merged;
   }
 
-  private @Nullable SequencedMap<String, Value> servicesOf(Value file, String key) {
+  private @Nullable SequencedMap<String, ComposeValue> servicesOf(ComposeValue file, String key) {
     var path = Path.of(text(file));
     var source = extended.containsKey(path) ? null : source(file, key);
     if (source != null) {
-      var reader = new DocumentReader(context, source.shown(), path.resolveSibling(""), variables);
-      var services = new LinkedHashMap<String, Value>();
+      var reader =
+          new ComposeYamlReader(context, source.shown(), path.resolveSibling(""), variables);
+      var services = new LinkedHashMap<String, ComposeValue>();
       for (var document : source.documents()) {
         services.putAll(entries(child(reader.read(document), "services")));
       }
@@ -249,9 +250,9 @@ final class IncludeMerger {
   }
 
   /// Returns a deep copy with defaults and after each `!reset`; null if a required key is missing.
-  private @Nullable Value completed(Value value, SchemaType type, String key) {
+  private @Nullable ComposeValue completed(ComposeValue value, SchemaType type, String key) {
     if (value instanceof Sequence sequence) {
-      var items = new ArrayList<Value>();
+      var items = new ArrayList<ComposeValue>();
       for (var item : sequence.items()) {
         // After merging, an item's index would not be the one in its file.
         var complete = completed(item, type.item(), key);

@@ -4,13 +4,13 @@ import static dev.skein.cli.compose.read.ValueAccess.entries;
 import static dev.skein.cli.compose.read.ValueAccess.items;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
+import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.model.SourceLocation;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.framework.Failures;
+import dev.skein.cli.framework.FailureMessages;
 import dev.skein.model.LetterCase;
-import dev.skein.model.Suggestion;
 import dev.skein.model.TextFile;
+import dev.skein.model.TypoSuggestion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,7 +48,7 @@ final class LoadContext {
   final Set<String> inactive = new TreeSet<>();
 
   private final Diagnostics problems;
-  private final Set<Value> replacing = Collections.newSetFromMap(new IdentityHashMap<>());
+  private final Set<ComposeValue> replacing = Collections.newSetFromMap(new IdentityHashMap<>());
   private final Set<String> failedKeys = new HashSet<>();
   private final Set<String> unsetVariables = new HashSet<>();
   private int errors;
@@ -108,12 +108,12 @@ final class LoadContext {
   }
 
   /// Notes a value with `!override`, or the [Empty] that stands for `!reset`.
-  Value replacing(Value value) {
+  ComposeValue replacing(ComposeValue value) {
     replacing.add(value);
     return value;
   }
 
-  boolean replaces(Value value) {
+  boolean replaces(ComposeValue value) {
     return replacing.contains(value);
   }
 
@@ -128,7 +128,7 @@ final class LoadContext {
   }
 
   /// Counts a value that is generated or repeated.
-  void spend(Value value) {
+  void spend(ComposeValue value) {
     spend(value.place(), text(value).length());
     for (var entry : entries(value).entrySet()) {
       size += entry.getKey().length();
@@ -161,7 +161,7 @@ final class LoadContext {
   /// A file's text; null after an error.
   ///
   /// @param from the value that names the file; null for the command line
-  @Nullable String read(Path file, @Nullable Value from, String key) {
+  @Nullable String read(Path file, @Nullable ComposeValue from, String key) {
     var place = from == null ? place(file) : from.place();
     if (++files > FILES_MAX) {
       throw exceeded(place, "the project reads more than " + FILES_MAX + " files: join some");
@@ -181,7 +181,7 @@ final class LoadContext {
         spend(place, text.length());
         return text;
       } catch (IOException e) {
-        problem = Failures.message(e);
+        problem = FailureMessages.message(e);
       }
     }
     error(place, key, from == null ? problem.replaceFirst(named(file), "") : problem);
@@ -205,7 +205,7 @@ final class LoadContext {
       return otherwise;
     }
     var candidates = known.stream().filter(each -> each.length() <= QUOTED_MAX).limit(1000);
-    var nearest = Suggestion.nearest(LetterCase.lower(name), candidates.toList());
+    var nearest = TypoSuggestion.nearest(LetterCase.lower(name), candidates.toList());
     return nearest == null ? otherwise : "did you mean " + quoted(nearest) + "?";
   }
 }

@@ -8,12 +8,12 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.cli.compose.model.Project;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Empty;
-import dev.skein.cli.compose.model.Value.Mapping;
-import dev.skein.cli.compose.model.Value.Scalar;
-import dev.skein.cli.compose.model.Value.Sequence;
+import dev.skein.cli.compose.model.ComposeProject;
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Empty;
+import dev.skein.cli.compose.model.ComposeValue.Mapping;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
+import dev.skein.cli.compose.model.ComposeValue.Sequence;
 import dev.skein.cli.compose.read.SchemaType.Kind;
 import dev.skein.cli.format.Json;
 import java.math.BigDecimal;
@@ -50,13 +50,13 @@ public final class ProjectPrinter {
   /// The project as JSON.
   ///
   /// @param interpolated whether the project's variables are replaced, so that `$` needs an escape
-  public static String json(Project project, boolean interpolated) {
+  public static String json(ComposeProject project, boolean interpolated) {
     var tree = new ProjectPrinter(true, interpolated).tree(project.root(), ComposeSchema.FILE);
     return escaped(Json.writeIndented(tree)) + "\n";
   }
 
   /// As [#json], in YAML.
-  public static String yaml(Project project, boolean interpolated) {
+  public static String yaml(ComposeProject project, boolean interpolated) {
     return yaml(new ProjectPrinter(false, interpolated).tree(project.root(), ComposeSchema.FILE));
   }
 
@@ -67,7 +67,7 @@ public final class ProjectPrinter {
     return out.toString();
   }
 
-  private JsonElement tree(Value value, SchemaType type) {
+  private JsonElement tree(ComposeValue value, SchemaType type) {
     return switch (value) {
       case Empty _ -> JsonNull.INSTANCE;
       case Scalar scalar -> primitive(scalar.text(), type);
@@ -145,8 +145,8 @@ public final class ProjectPrinter {
     for (var entry : mapping.entries().entrySet()) {
       if (entry.getKey().startsWith("x-")) {
         object.add(entry.getKey(), tree(entry.getValue(), SchemaType.ANY));
-      } else if (entry.getKey().equals(Project.RELATIVE) && !json) {
-        object.addProperty(RecordRules.PRINTED_RELATIVE, true);
+      } else if (entry.getKey().equals(ComposeProject.RELATIVE) && !json) {
+        object.addProperty(ComposeEntryRules.PRINTED_RELATIVE, true);
       }
     }
     if (type.name().equals("bind") && text(mapping, "create_host_path").equals("true")) {
@@ -155,7 +155,7 @@ public final class ProjectPrinter {
     return object;
   }
 
-  private static boolean isZero(Value value, SchemaType type) {
+  private static boolean isZero(ComposeValue value, SchemaType type) {
     return switch (value) {
       case Empty _ -> true;
       case Sequence sequence -> sequence.items().isEmpty();

@@ -6,10 +6,10 @@ import static dev.skein.cli.compose.read.ValueAccess.items;
 import static dev.skein.cli.compose.read.ValueAccess.put;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Empty;
-import dev.skein.cli.compose.model.Value.Mapping;
-import dev.skein.cli.compose.model.Value.Scalar;
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Empty;
+import dev.skein.cli.compose.model.ComposeValue.Mapping;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ final class ProjectResolver {
   private final LoadContext context;
   private final Mapping root;
   private final Map<String, String> variables;
-  private final SequencedMap<String, Value> services;
+  private final SequencedMap<String, ComposeValue> services;
 
   /// @param root is changed
   ProjectResolver(LoadContext context, Mapping root, Map<String, String> variables) {
@@ -110,7 +110,7 @@ final class ProjectResolver {
     return inactive;
   }
 
-  private void addImplied(Value service) {
+  private void addImplied(ComposeValue service) {
     var place = service.place();
     if (child(service, "network_mode") == null && child(service, "provider") == null) {
       var networks = section(service, "networks");
@@ -155,7 +155,7 @@ final class ProjectResolver {
   }
 
   /// A service depends on those that it links to, or whose namespaces or volumes it shares.
-  private static void addDependencies(Value service) {
+  private static void addDependencies(ComposeValue service) {
     for (var link : items(child(service, "links"))) {
       depend(service, link, text(link).split(":", 2)[0], "true");
     }
@@ -171,7 +171,8 @@ final class ProjectResolver {
     }
   }
 
-  private static void depend(Value service, Value cause, String other, String restart) {
+  private static void depend(
+      ComposeValue service, ComposeValue cause, String other, String restart) {
     var dependency =
         ValueAccess.mapping(
             cause.place(), "condition", "service_started", "restart", restart, "required", "true");
@@ -179,12 +180,12 @@ final class ProjectResolver {
   }
 
   /// The entries of the mapping under a key, which is added if necessary.
-  private static SequencedMap<String, Value> section(Value parent, String key) {
+  private static SequencedMap<String, ComposeValue> section(ComposeValue parent, String key) {
     return entries(entries(parent).computeIfAbsent(key, _ -> ValueAccess.mapping(parent.place())));
   }
 
   /// Puts the entries of the files under `filesKey` before the service's own under `ownKey`.
-  private void readFiles(Value service, String key, String filesKey, String ownKey) {
+  private void readFiles(ComposeValue service, String key, String filesKey, String ownKey) {
     var files = items(entries(service).remove(filesKey));
     if (files.isEmpty()) {
       return;
@@ -195,7 +196,7 @@ final class ProjectResolver {
             !variables.containsKey(name) && own.get(name) instanceof Scalar value
                 ? value.text()
                 : variables.get(name);
-    var found = new LinkedHashMap<String, Value>();
+    var found = new LinkedHashMap<String, ComposeValue>();
     for (var file : files) {
       var path = Path.of(file instanceof Scalar scalar ? scalar.text() : text(file, "path"));
       if (Files.exists(path) || !text(file, "required").equals("false")) {
@@ -208,7 +209,7 @@ final class ProjectResolver {
     own.putAll(found);
   }
 
-  private void finishResource(String project, String section, String name, Value resource) {
+  private void finishResource(String project, String section, String name, ComposeValue resource) {
     var isExternal = text(resource, "external").equals("true");
     if (text(resource, "name").isEmpty()) {
       context.spend(resource.place(), project.length());

@@ -5,10 +5,10 @@ import static dev.skein.cli.compose.read.ValueAccess.entries;
 import static dev.skein.cli.compose.read.ValueAccess.items;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
-import dev.skein.cli.compose.model.Project;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Mapping;
-import dev.skein.cli.compose.model.Value.Scalar;
+import dev.skein.cli.compose.model.ComposeProject;
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Mapping;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -31,7 +31,7 @@ public final class ServiceSelection {
   private ServiceSelection() {}
 
   /// The project with only these services and all that they depend on. No names mean all.
-  public static Project of(Project project, List<String> names) {
+  public static ComposeProject of(ComposeProject project, List<String> names) {
     if (names.isEmpty()) {
       return project;
     }
@@ -47,7 +47,7 @@ public final class ServiceSelection {
     services.keySet().retainAll(chosen);
     var root = new Mapping(project.root().place(), new LinkedHashMap<>(project.root().entries()));
     root.entries().put("services", new Mapping(root.place(), services));
-    return new Project(
+    return new ComposeProject(
         project.name(),
         project.directory(),
         withoutUnused(root),
@@ -77,7 +77,7 @@ public final class ServiceSelection {
   }
 
   /// The names in a top-level section that a service refers to, each at the place of its use.
-  static List<Scalar> references(Value service, String section) {
+  static List<Scalar> references(ComposeValue service, String section) {
     var references = new ArrayList<Scalar>();
     entries(child(service, section))
         .forEach((name, use) -> references.add(new Scalar(use.place(), name)));
@@ -105,7 +105,8 @@ public final class ServiceSelection {
   }
 
   /// @param option `KEY=` within a route that is a mapping
-  private static void addRouteSecrets(@Nullable Value value, String option, List<Scalar> names) {
+  private static void addRouteSecrets(
+      @Nullable ComposeValue value, String option, List<Scalar> names) {
     items(value).forEach(item -> addRouteSecrets(item, option, names));
     entries(value).forEach((key, inner) -> addRouteSecrets(inner, key + "=", names));
     if (value instanceof Scalar scalar) {

@@ -4,11 +4,11 @@ import static dev.skein.cli.compose.read.ValueAccess.put;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 import static dev.skein.cli.compose.read.ValueAccess.texts;
 
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Mapping;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
+import dev.skein.cli.compose.model.ComposeValue.Sequence;
 import dev.skein.cli.compose.model.SourceLocation;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Mapping;
-import dev.skein.cli.compose.model.Value.Scalar;
-import dev.skein.cli.compose.model.Value.Sequence;
 import dev.skein.cli.compose.read.SchemaType.Kind;
 import dev.skein.cli.value.PublishedPort;
 import dev.skein.model.LetterCase;
@@ -56,7 +56,7 @@ public final class ShortForms {
   /// The long form of a text; null if the type has no syntax of its own. For a port, a list.
   ///
   /// @throws IllegalArgumentException if the text is malformed
-  static @Nullable Value expanded(SchemaType type, String text, SourceLocation place) {
+  static @Nullable ComposeValue expanded(SchemaType type, String text, SourceLocation place) {
     return switch (type.name()) {
       case "command" -> texts(place, words(text));
       case "test" -> texts(place, List.of("CMD-SHELL", text));
@@ -130,7 +130,7 @@ public final class ShortForms {
     if (count > PublishedPort.RANGE_MAX) {
       throw new IllegalArgumentException("write at most " + PublishedPort.RANGE_MAX + " ports");
     }
-    var ports = new ArrayList<Value>();
+    var ports = new ArrayList<ComposeValue>();
     for (var i = 0; i < count; i++) {
       var port =
           ValueAccess.mapping(place, "mode", "ingress", "host_ip", address, "protocol", protocol);

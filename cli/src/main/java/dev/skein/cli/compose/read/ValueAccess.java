@@ -1,10 +1,10 @@
 package dev.skein.cli.compose.read;
 
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Mapping;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
+import dev.skein.cli.compose.model.ComposeValue.Sequence;
 import dev.skein.cli.compose.model.SourceLocation;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Mapping;
-import dev.skein.cli.compose.model.Value.Scalar;
-import dev.skein.cli.compose.model.Value.Sequence;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -15,16 +15,16 @@ import org.jspecify.annotations.Nullable;
 final class ValueAccess {
   private ValueAccess() {}
 
-  static SequencedMap<String, Value> entries(@Nullable Value value) {
+  static SequencedMap<String, ComposeValue> entries(@Nullable ComposeValue value) {
     return value instanceof Mapping mapping ? mapping.entries() : new LinkedHashMap<>();
   }
 
-  static List<Value> items(@Nullable Value value) {
+  static List<ComposeValue> items(@Nullable ComposeValue value) {
     return value instanceof Sequence sequence ? sequence.items() : List.of();
   }
 
   /// The value below these keys.
-  static @Nullable Value child(@Nullable Value value, String... keys) {
+  static @Nullable ComposeValue child(@Nullable ComposeValue value, String... keys) {
     for (var key : keys) {
       value = value instanceof Mapping mapping ? mapping.entries().get(key) : null;
     }
@@ -32,12 +32,12 @@ final class ValueAccess {
   }
 
   /// The text below these keys; "" if there is none.
-  static String text(@Nullable Value value, String... keys) {
+  static String text(@Nullable ComposeValue value, String... keys) {
     return child(value, keys) instanceof Scalar scalar ? scalar.text() : "";
   }
 
   /// Sets a text in a mapping, at the mapping's place.
-  static void put(Value mapping, String key, String text) {
+  static void put(ComposeValue mapping, String key, String text) {
     entries(mapping).put(key, new Scalar(mapping.place(), text));
   }
 
@@ -53,7 +53,7 @@ final class ValueAccess {
   }
 
   static Sequence texts(SourceLocation place, List<String> texts) {
-    var items = new ArrayList<Value>();
+    var items = new ArrayList<ComposeValue>();
     for (var text : texts) {
       items.add(new Scalar(place, text));
     }

@@ -5,12 +5,12 @@ import static dev.skein.cli.compose.read.ValueAccess.entries;
 import static dev.skein.cli.compose.read.ValueAccess.items;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
+import dev.skein.cli.compose.model.ComposeValue;
+import dev.skein.cli.compose.model.ComposeValue.Empty;
+import dev.skein.cli.compose.model.ComposeValue.Mapping;
+import dev.skein.cli.compose.model.ComposeValue.Scalar;
+import dev.skein.cli.compose.model.ComposeValue.Sequence;
 import dev.skein.cli.compose.model.SourceLocation;
-import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.model.Value.Empty;
-import dev.skein.cli.compose.model.Value.Mapping;
-import dev.skein.cli.compose.model.Value.Scalar;
-import dev.skein.cli.compose.model.Value.Sequence;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -24,11 +24,12 @@ import org.jspecify.annotations.Nullable;
 final class ValueMerger {
   private ValueMerger() {}
 
-  static Value of(LoadContext context, SchemaType type, @Nullable Value base, Value over) {
+  static ComposeValue of(
+      LoadContext context, SchemaType type, @Nullable ComposeValue base, ComposeValue over) {
     if (base == null || context.replaces(over) || isReplaced(type, base, over)) {
       return over;
     }
-    Value merged;
+    ComposeValue merged;
     if (base instanceof Mapping first && over instanceof Mapping second) {
       var entries = new LinkedHashMap<>(first.entries());
       for (var entry : second.entries().entrySet()) {
@@ -53,7 +54,7 @@ final class ValueMerger {
     return context.replaces(base) ? context.replacing(merged) : merged;
   }
 
-  private static boolean isReplaced(SchemaType type, Value base, Value over) {
+  private static boolean isReplaced(SchemaType type, ComposeValue base, ComposeValue over) {
     return switch (type.name()) {
       case "command", "test", "ulimit" -> true;
       // One driver's options mean nothing to another.
@@ -71,11 +72,11 @@ final class ValueMerger {
   static Sequence unique(
       LoadContext context,
       SchemaType list,
-      List<Value> items,
+      List<ComposeValue> items,
       String key,
       SourceLocation place,
       boolean oneFile) {
-    var unique = new LinkedHashMap<Object, Value>();
+    var unique = new LinkedHashMap<Object, ComposeValue>();
     for (var item : items) {
       var identity = Objects.<Object>requireNonNullElse(identity(list, item), unique.size());
       var earlier = unique.get(identity);
@@ -93,7 +94,7 @@ final class ValueMerger {
   }
 
   /// Returns the key that identifies an item, or null if the list may repeat its items.
-  private static @Nullable String identity(SchemaType list, Value item) {
+  private static @Nullable String identity(SchemaType list, ComposeValue item) {
     if (item instanceof Scalar scalar) {
       var repeats = List.of("command", "test", "[text]", "any").contains(list.name());
       return repeats ? null : scalar.text();

@@ -2,8 +2,8 @@ package dev.skein.cli.compose.convert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.compose.model.Project;
-import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.compose.model.ComposeProject;
+import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.compose.read.SchemaKeys;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -264,7 +264,7 @@ class ComposeKeysTest {
         .isSubsetOf(SchemaKeys.all());
   }
 
-  private static String treatment(String key, Project project, Converted whole) {
+  private static String treatment(String key, ComposeProject project, Converted whole) {
     if (names(whole.errors(), key)) {
       return "refused";
     }
@@ -280,10 +280,10 @@ class ComposeKeysTest {
           ? "mapped"
           : "dropped";
     }
-    var root = (Value.Mapping) without(project.root(), List.of(key.split("\\.", -1)));
+    var root = (ComposeValue.Mapping) without(project.root(), List.of(key.split("\\.", -1)));
     var lesser =
         Converted.of(
-            new Project(
+            new ComposeProject(
                 project.name(),
                 project.directory(),
                 root,
@@ -300,13 +300,13 @@ class ComposeKeysTest {
         .anyMatch(path -> (key + ".").startsWith(path + "."));
   }
 
-  private static Value without(Value value, List<String> path) {
+  private static ComposeValue without(ComposeValue value, List<String> path) {
     var rest = path.subList(1, path.size());
-    if (value instanceof Value.Sequence list) {
-      return new Value.Sequence(
+    if (value instanceof ComposeValue.Sequence list) {
+      return new ComposeValue.Sequence(
           list.place(), list.items().stream().map(item -> without(item, rest)).toList());
     }
-    if (!(value instanceof Value.Mapping mapping)) {
+    if (!(value instanceof ComposeValue.Mapping mapping)) {
       return value;
     }
     var entries = new LinkedHashMap<>(mapping.entries());
@@ -319,7 +319,7 @@ class ComposeKeysTest {
                   ? without(child, rest)
                   : child);
     }
-    return new Value.Mapping(mapping.place(), entries);
+    return new ComposeValue.Mapping(mapping.place(), entries);
   }
 
   @Test

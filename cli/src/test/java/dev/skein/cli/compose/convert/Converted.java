@@ -2,8 +2,8 @@ package dev.skein.cli.compose.convert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.Diagnostics;
-import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.proto.v1.ContainerSpec;
@@ -23,7 +23,7 @@ record Converted(ConvertedStack conversion, List<String> errors, List<String> wa
     return of(read(directory, yaml));
   }
 
-  static Converted of(Project project) {
+  static Converted of(ComposeProject project) {
     var problems = new Diagnostics();
     var conversion = ConvertedStack.of(project, problems);
     return new Converted(
@@ -32,7 +32,7 @@ record Converted(ConvertedStack conversion, List<String> errors, List<String> wa
         Stream.concat(problems.notes().stream(), problems.warnings().stream()).toList());
   }
 
-  static Project read(Path directory, String yaml) throws IOException {
+  static ComposeProject read(Path directory, String yaml) throws IOException {
     Files.writeString(directory.resolve("compose.yaml"), yaml + "\nname: shop\n");
     var problems = new Diagnostics();
     var project =

@@ -2,7 +2,7 @@ package dev.skein.cli.compose.read;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.ComposeProject;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
@@ -93,7 +93,7 @@ class ComposeValuesTest extends ProjectFolder {
   void onlyBindsThatAreWrittenRelativelyAreMarked() throws IOException {
     web("volumes: [.:/a, ~:/b, {type: bind, source: c, target: /c}, /d:/d]");
     assertThat(ValueAccess.items(ValueAccess.child(valid().root(), "services", "web", "volumes")))
-        .map(mount -> ValueAccess.text(mount, Project.RELATIVE))
+        .map(mount -> ValueAccess.text(mount, ComposeProject.RELATIVE))
         .containsExactly("true", "", "true", "");
   }
 

@@ -2,8 +2,8 @@ package dev.skein.cli.compose.read;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.Diagnostics;
-import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,7 +43,7 @@ abstract class ProjectFolder {
     write("compose.yaml", "services:\n  web:\n    image: a\n" + lines.indent(4));
   }
 
-  @Nullable Project load() {
+  @Nullable ComposeProject load() {
     problems = new Diagnostics();
     var here = folder().resolve(workingDirectory);
     return ComposeFiles.load(
@@ -52,7 +52,7 @@ abstract class ProjectFolder {
         problems);
   }
 
-  Project valid() {
+  ComposeProject valid() {
     var project = load();
     assertThat(problems.errors()).isEmpty();
     return Objects.requireNonNull(project);

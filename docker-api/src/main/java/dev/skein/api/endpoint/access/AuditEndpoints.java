@@ -1,9 +1,9 @@
 package dev.skein.api.endpoint.access;
 
-import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
 
-import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
@@ -17,7 +17,7 @@ import java.util.Objects;
 import java.util.Optional;
 
 /// `/skein/v1/audit`: reads the audit log.
-public record AuditEndpoints(Monitor monitor) {
+public record AuditEndpoints(DaemonMonitor monitor) {
   private static final int TAIL_DEFAULT = 100;
 
   public List<Operation<?, ?>> operations() {

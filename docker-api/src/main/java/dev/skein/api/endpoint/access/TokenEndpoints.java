@@ -1,13 +1,13 @@
 package dev.skein.api.endpoint.access;
 
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.KEYS;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.KEYS;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreatedToken;
 import dev.skein.proto.v1.ObjectKind;
@@ -23,10 +23,10 @@ public record TokenEndpoints(ControlClient control) {
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("GET /skein/v1/tokens", "token.list", ADMIN)
-            .answers(Reply.list(Token.class), this::list),
+            .answers(ReplyFormat.list(Token.class), this::list),
         operation("POST /skein/v1/tokens", "token.create", KEYS)
             .takes(CreateTokenRequest.class)
-            .answers(Reply.created(CreatedToken.class), this::create),
+            .answers(ReplyFormat.created(CreatedToken.class), this::create),
         operation("DELETE /skein/v1/tokens/{id}", "token.remove", ADMIN)
             .answersEmpty(204, this::remove));
   }

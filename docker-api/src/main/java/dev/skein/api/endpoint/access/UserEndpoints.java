@@ -1,14 +1,14 @@
 package dev.skein.api.endpoint.access;
 
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.ObjectHandlers;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.CreatedObject;
 import dev.skein.proto.v1.Principal;
@@ -27,11 +27,11 @@ public record UserEndpoints(ControlClient control) {
         operation("GET /skein/v1/whoami", "system.whoami", VIEW)
             .answers(Principal.class, _ -> Principals.CURRENT.get()),
         operation("GET /skein/v1/users?filters", "user.list", ADMIN)
-            .answers(Reply.list(User.class), users::list),
+            .answers(ReplyFormat.list(User.class), users::list),
         operation("POST /skein/v1/users", "user.create", ADMIN)
             .takes(UserSpec.class)
             .answers(
-                Reply.created(CreatedObject.class),
+                ReplyFormat.created(CreatedObject.class),
                 request ->
                     users.create(request, User.newBuilder().setSpec(request.body()).build())),
         operation("GET /skein/v1/users/{id}", "user.inspect", ADMIN)

@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.capacity;
 
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;

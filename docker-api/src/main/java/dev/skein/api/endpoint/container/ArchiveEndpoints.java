@@ -1,17 +1,17 @@
 package dev.skein.api.endpoint.container;
 
-import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonObject;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Upload;
+import dev.skein.api.http.StreamedBody;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.ArchivePart;
 import dev.skein.proto.v1.ContainerPath;
 import dev.skein.proto.v1.PathStat;
@@ -50,7 +50,7 @@ public record ArchiveEndpoints(LocalContainers containers) {
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("GET /containers/{id}/archive?path", "container.copy-out", ADMIN)
-            .answers(Reply.bytes(TAR), this::copyOut),
+            .answers(ReplyFormat.bytes(TAR), this::copyOut),
         operation(
                 "PUT /containers/{id}/archive?path&noOverwriteDirNonDir&copyUIDGID",
                 "container.archive",
@@ -99,7 +99,7 @@ public record ArchiveEndpoints(LocalContainers containers) {
   }
 
   private void copyIn(ApiRequest<?> request) throws StatusException, InterruptedException {
-    var body = Upload.current();
+    var body = StreamedBody.current();
     var target =
         path(request).toBuilder()
             .setKeepTypes(request.flag("noOverwriteDirNonDir"))

@@ -1,15 +1,15 @@
 package dev.skein.api.endpoint.container;
 
 import static dev.skein.api.backend.LocalContainers.ref;
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
 import static dev.skein.api.operation.Operation.operation;
 import static java.util.Objects.requireNonNullElse;
 
 import dev.skein.api.backend.HostInfo;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.ServiceNames;
+import dev.skein.api.backend.ServiceNameGenerator;
 import dev.skein.api.endpoint.image.ImageEndpoints;
 import dev.skein.api.endpoint.log.LineFrames;
 import dev.skein.api.endpoint.log.LogStream;
@@ -22,7 +22,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerExit;
 import dev.skein.proto.v1.ContainerInfo;
@@ -53,7 +53,7 @@ public record ContainerEndpoints(
     LocalNode node,
     TaskEndpoints tasks,
     HostInfo host,
-    ServiceNames names,
+    ServiceNameGenerator names,
     InstantSource clock) {
   private static final Duration STATS_PERIOD = Duration.ofSeconds(1);
   private static final Response DONE = new Response.Empty(204);
@@ -62,32 +62,32 @@ public record ContainerEndpoints(
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("GET /containers/json?filters&limit&all", "container.list", ADMIN)
-            .answers(Reply.list(ContainerSummary.class), this::list),
+            .answers(ReplyFormat.list(ContainerSummary.class), this::list),
         operation("POST /containers/create?name&platform", "container.create", ADMIN)
             .takes(ContainerConfig.class)
-            .answers(Reply.created(CreatedContainer.class), this::create),
+            .answers(ReplyFormat.created(CreatedContainer.class), this::create),
         operation("POST /containers/prune?filters", "container.prune", ADMIN)
             .answers(PrunedContainers.class, this::prune),
         operation("GET /containers/{id}/json", "container.inspect", DEPLOY)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
-            .answers(Reply.view(ContainerInfo.class), this::inspect),
+            .answers(ReplyFormat.view(ContainerInfo.class), this::inspect),
         operation("GET /containers/{id}/logs" + LogStream.OPTIONS, "container.logs", ADMIN)
             .answers(LogStream.FRAMES, this::logs),
         operation("GET /containers/{id}/top?ps_args", "container.top", ADMIN)
             .answers(ContainerProcesses.class, this::top),
         operation("GET /containers/{id}/stats?stream&one-shot", "container.stats", ADMIN)
-            .answers(Reply.lines(ContainerSample.class), this::stats),
+            .answers(ReplyFormat.lines(ContainerSample.class), this::stats),
         operation("POST /containers/{id}/start", "container.start", ADMIN)
-            .answers(Reply.empty(204, 304), this::start),
+            .answers(ReplyFormat.empty(204, 304), this::start),
         operation("POST /containers/{id}/stop?signal&t", "container.stop", ADMIN)
-            .answers(Reply.empty(204, 304), this::stop),
+            .answers(ReplyFormat.empty(204, 304), this::stop),
         operation("POST /containers/{id}/restart?signal&t", "container.restart", ADMIN)
             .answersEmpty(204, request -> containers.call().restart(signal(request))),
         operation("POST /containers/{id}/kill?signal&t", "container.kill", ADMIN)
             .answersEmpty(204, request -> containers.call().kill(signal(request))),
         operation("POST /containers/{id}/wait?condition", "container.wait", ADMIN)
             .audited(AuditMode.NEVER)
-            .answers(Reply.lines(ContainerExit.class), this::await),
+            .answers(ReplyFormat.lines(ContainerExit.class), this::await),
         operation("POST /containers/{id}/rename?name", "container.rename", ADMIN)
             .answersEmpty(204, this::rename),
         operation("POST /containers/{id}/update", "container.update", ADMIN)
@@ -240,7 +240,7 @@ public record ContainerEndpoints(
     states.read();
     return sink -> {
       var exit = ContainerExit.newBuilder().setStatusCode(states.read().getExitCode());
-      sink.write(Reply.line(exit.build()));
+      sink.write(ReplyFormat.line(exit.build()));
     };
   }
 
@@ -280,7 +280,7 @@ public record ContainerEndpoints(
         // Measuring CPU usage takes two samples.
         if (!once || before.hasRead() || request.flag("one-shot")) {
           var line = ContainerViews.stats(container, before, now, host.processors(), memory);
-          sink.write(Reply.line(line));
+          sink.write(ReplyFormat.line(line));
           if (once) {
             return;
           }

@@ -2,8 +2,8 @@ package dev.skein.api.endpoint.container;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.notFound;
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonPrimitive;
@@ -16,7 +16,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ContainerResize;
@@ -71,17 +71,18 @@ public final class ExecEndpoints {
         operation("POST /containers/{id}/exec", "container.exec", DEPLOY)
             .takes(ExecConfig.class, ExecEndpoints::read)
             .answers(
-                Reply.created(CreatedExec.class),
+                ReplyFormat.created(CreatedExec.class),
                 request ->
                     ADMIN.isGranted() ? createHere(request) : createAnywhere(request, false)),
         operation("POST /skein/v1/services/{id}/exec", "service.exec", DEPLOY)
             .takes(ExecConfig.class, ExecEndpoints::read)
-            .answers(Reply.created(CreatedExec.class), request -> createAnywhere(request, true)),
+            .answers(
+                ReplyFormat.created(CreatedExec.class), request -> createAnywhere(request, true)),
         operation("POST /skein/v1/runs/{id}/attach?tty&stdin", "run.attach", DEPLOY)
-            .answers(Reply.created(CreatedExec.class), this::createAttach),
+            .answers(ReplyFormat.created(CreatedExec.class), this::createAttach),
         operation("POST /skein/v1/copies", "copy.create", DEPLOY)
             .takes(CopyRequest.class)
-            .answers(Reply.created(CreatedCopy.class), this::createCopy),
+            .answers(ReplyFormat.created(CreatedCopy.class), this::createCopy),
         operation("POST /exec/{id}/start", "exec.start", DEPLOY)
             .takes(ExecStart.class, ExecEndpoints::readStart)
             .audited(AuditMode.about(this::started))

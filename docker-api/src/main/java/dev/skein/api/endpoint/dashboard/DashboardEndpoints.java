@@ -1,6 +1,6 @@
 package dev.skein.api.endpoint.dashboard;
 
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;

@@ -1,10 +1,10 @@
 package dev.skein.api.endpoint.dashboard;
 
-import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
 
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /// it outlives every node. No leader is needed.
 ///
 /// @param socket the gateway's; null unless this daemon is a node of a local cluster
-public record LabEndpoints(@Nullable String socket, LocalNode node, Monitor monitor) {
+public record LabEndpoints(@Nullable String socket, LocalNode node, DaemonMonitor monitor) {
   /// The variable with which `skein dev up` names the socket.
   public static final String SOCKET_VARIABLE = "SKEIN_LAB_SOCKET";
 

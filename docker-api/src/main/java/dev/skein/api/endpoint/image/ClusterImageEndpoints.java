@@ -1,13 +1,13 @@
 package dev.skein.api.endpoint.image;
 
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.DEPLOY;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ByteStreams;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Upload;
+import dev.skein.api.http.StreamedBody;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
@@ -28,7 +28,7 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipException;
 
 /// `/skein/v1/images` and `/skein/v1/blobs`: the images that the cluster keeps.
-public record ClusterImageEndpoints(ClusterImages images) {
+public record ClusterImageEndpoints(ClusterImageIngest images) {
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("POST /skein/v1/blobs/missing", "blob.missing", DEPLOY)
@@ -48,7 +48,7 @@ public record ClusterImageEndpoints(ClusterImages images) {
   }
 
   private void upload(ApiRequest<?> request) throws IOException {
-    var body = ByteStreams.of(Upload.current());
+    var body = ByteStreams.of(StreamedBody.current());
     try {
       images.upload(
           request.parameter("digest"),
@@ -73,7 +73,7 @@ public record ClusterImageEndpoints(ClusterImages images) {
     images.seen(state).stream()
         .filter(image -> name == null || (named != null && named.getId().equals(image.getId())))
         .sorted(Comparator.comparing(Image::getCreatedAt, Times::compare).reversed())
-        .forEach(image -> list.addImages(ClusterImages.view(state, image)));
+        .forEach(image -> list.addImages(ClusterImageIngest.view(state, image)));
     return list.build();
   }
 }

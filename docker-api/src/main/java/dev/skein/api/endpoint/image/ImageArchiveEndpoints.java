@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.image;
 
 import static dev.skein.api.http.ApiException.badRequest;
-import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ByteStreams;
@@ -9,10 +9,10 @@ import dev.skein.api.backend.HostInfo;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Upload;
+import dev.skein.api.http.StreamedBody;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.host.oci.ArchiveWriter;
 import dev.skein.host.oci.BadArchiveException;
 import dev.skein.host.oci.Blob;
@@ -35,21 +35,22 @@ import java.util.concurrent.Callable;
 
 /// Docker's `load`, `import`, `tag` and `save`. On a manager they make images of the cluster, and
 /// on any other node images of that node.
-record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
+record ImageArchiveEndpoints(LocalNode node, ClusterImageIngest cluster) {
   private static final String TAR = "application/x-tar";
 
   List<Operation<?, ?>> operations() {
     return List.of(
         operation("POST /images/load", "image.load", ADMIN)
             .takesBytes(TAR)
-            .answers(Reply.lines(PullLine.class), _ -> explained(this::load)),
+            .answers(ReplyFormat.lines(PullLine.class), _ -> explained(this::load)),
         operation("POST /images/{name...}/tag?repo&tag", "image.tag", ADMIN)
-            .answers(Reply.empty(201), request -> explained(() -> tag(request))),
+            .answers(ReplyFormat.empty(201), request -> explained(() -> tag(request))),
         operation("GET /images/get?names", "image.save", ADMIN)
-            .answers(Reply.bytes(TAR), request -> explained(() -> save(request.values("names")))),
+            .answers(
+                ReplyFormat.bytes(TAR), request -> explained(() -> save(request.values("names")))),
         operation("GET /images/{name...}/get", "image.save-one", ADMIN)
             .answers(
-                Reply.bytes(TAR),
+                ReplyFormat.bytes(TAR),
                 request -> explained(() -> save(List.of(request.parameter("name"))))));
   }
 
@@ -65,7 +66,7 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
 
   /// An archive's index may be its last file, so it is kept on the disk first.
   private SpoolFile body() throws IOException {
-    return SpoolFile.of(ByteStreams.of(Upload.current()), node.scratchDirectory());
+    return SpoolFile.of(ByteStreams.of(StreamedBody.current()), node.scratchDirectory());
   }
 
   private Response.Body load() throws IOException, StatusException, InterruptedException {
@@ -81,7 +82,7 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
     }
     return sink -> {
       for (var line : lines) {
-        sink.write(Reply.line(PullLine.newBuilder().setStream(line + "\n").build()));
+        sink.write(ReplyFormat.line(PullLine.newBuilder().setStream(line + "\n").build()));
       }
     };
   }
@@ -89,7 +90,7 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
   /// Handles `POST /images/create?fromSrc=-`.
   Response.Body importFiles(ApiRequest<?> request)
       throws IOException, StatusException, InterruptedException {
-    if (!"-".equals(request.query("fromSrc")) || !Upload.isCurrent()) {
+    if (!"-".equals(request.query("fromSrc")) || !StreamedBody.isCurrent()) {
       throw badRequest("Skein imports from no URL: download the file, and import that");
     }
     var tags =
@@ -100,7 +101,7 @@ record ImageArchiveEndpoints(LocalNode node, ClusterImages cluster) {
       var image = settings.of(files).withTags(tags);
       var _ = keep(image);
       var line = PullLine.newBuilder().setStatus(image.top().digest()).build();
-      return sink -> sink.write(Reply.line(line));
+      return sink -> sink.write(ReplyFormat.line(line));
     }
   }
 

@@ -41,7 +41,7 @@ final class ImageDocuments {
   private final String mediaType;
 
   /// @param digest of the manifest or index
-  ImageDocuments(String digest, ClusterImages cluster) throws IOException {
+  ImageDocuments(String digest, ClusterImageIngest cluster) throws IOException {
     this.digest = digest;
     PackedImage.Source source =
         (blob, size) -> {

@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.image;
 
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 import static java.util.Objects.requireNonNull;
 
@@ -15,7 +15,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.model.ImageFilter;
 import dev.skein.model.ImageName;
@@ -48,7 +48,7 @@ import java.util.stream.Stream;
 
 /// `/images`: the images of this node, and on a manager also those of the cluster, whose names win.
 /// Reading them needs no leader.
-public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSource clock) {
+public record ImageEndpoints(LocalNode node, ClusterImageIngest cluster, InstantSource clock) {
   /// Fields of an image's configuration, with the names that Docker's API gives them.
   private static final Map<String, String> INSPECTED =
       new TreeMap<>(
@@ -75,18 +75,18 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
   private List<Operation<?, ?>> own() {
     return List.of(
         operation("GET /images/json?filters", "image.list", VIEW)
-            .answers(Reply.list(ImageInfo.class), this::list),
+            .answers(ReplyFormat.list(ImageInfo.class), this::list),
         operation(
                 "POST /images/create?fromImage&tag&platform&fromSrc&repo&changes",
                 "image.create",
                 ADMIN)
-            .answers(Reply.lines(PullLine.class), this::create),
+            .answers(ReplyFormat.lines(PullLine.class), this::create),
         operation("POST /images/prune?filters", "image.prune", ADMIN)
             .answers(ImageRemoval.class, request -> images().prune(query(request))),
         operation("GET /images/{name...}/json", "image.inspect", ADMIN)
-            .answers(Reply.view(ImageDetail.class), this::inspect),
+            .answers(ReplyFormat.view(ImageDetail.class), this::inspect),
         operation("DELETE /images/{name...}?force", "image.remove", ADMIN)
-            .answers(Reply.list(ImageRemoval.Step.class), this::remove));
+            .answers(ReplyFormat.list(ImageRemoval.Step.class), this::remove));
   }
 
   private ImagesGrpc.ImagesBlockingV2Stub images() {
@@ -117,7 +117,7 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
     var all = new LinkedHashMap<String, ImageInfo>();
     var taken = new HashSet<String>();
     for (var image : stored) {
-      var info = summary(ClusterImages.info(image));
+      var info = summary(ClusterImageIngest.info(image));
       all.put(info.getId(), info);
       taken.addAll(info.getRepoTagsList());
     }
@@ -161,7 +161,7 @@ public record ImageEndpoints(LocalNode node, ClusterImages cluster, InstantSourc
     if (stored == null) {
       return images().get(ImageRef.newBuilder().setRef(name).build());
     }
-    var info = ClusterImages.info(stored);
+    var info = ClusterImageIngest.info(stored);
     try {
       return merged(images().get(ImageRef.newBuilder().setRef(stored.getId()).build()), info);
     } catch (StatusException notHere) {

@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.image;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.api.operation.Access;
+import dev.skein.api.operation.AccessLevel;
 import dev.skein.model.ImageName;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.Blob;
@@ -28,12 +28,12 @@ final class ImageRights {
   }
 
   static boolean mayUse(ClusterState state, Image image) {
-    return Access.ADMIN.isGranted() || caller(state).mayUse(image);
+    return AccessLevel.ADMIN.isGranted() || caller(state).mayUse(image);
   }
 
   /// Only a share lets a deployer make the manager call its own loopback or link.
   static void requireRegistry(ClusterState state, String host) {
-    if (!Access.ADMIN.isGranted()
+    if (!AccessLevel.ADMIN.isGranted()
         && (!ImageName.isValid(host + "/image") || ImageName.isOnNode(host))
         && caller(state).sharedImages().noneMatch(image -> image.host().equals(host))) {
       throw new ApiException(
@@ -44,7 +44,7 @@ final class ImageRights {
   }
 
   void uploaded(String digest) {
-    if (!Access.ADMIN.isGranted()) {
+    if (!AccessLevel.ADMIN.isGranted()) {
       uploads.add(new Upload(Principals.CURRENT.get().getUser(), digest));
     }
     if (uploads.size() > UPLOADS_KEPT) {
@@ -54,7 +54,7 @@ final class ImageRights {
 
   /// The digests of the blobs that the caller may put into an image.
   Predicate<String> blobs(ClusterState state) {
-    if (Access.ADMIN.isGranted()) {
+    if (AccessLevel.ADMIN.isGranted()) {
       return _ -> true;
     }
     var tenant = caller(state);

@@ -1,6 +1,6 @@
 package dev.skein.api.endpoint.image;
 
-import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonObject;
@@ -27,7 +27,7 @@ import java.util.List;
 
 /// `/auth` and `/distribution`: the daemon asks a registry for its client. A name
 /// that the cluster has wins over a registry's.
-public record RegistryEndpoints(LocalNode node, ClusterImages cluster) {
+public record RegistryEndpoints(LocalNode node, ClusterImageIngest cluster) {
 
   public List<Operation<?, ?>> operations() {
     return List.of(
@@ -91,7 +91,7 @@ public record RegistryEndpoints(LocalNode node, ClusterImages cluster) {
     var found = Distribution.newBuilder();
     var manifest = found.getManifestBuilder();
     // For processes, an empty digest keeps Docker's client from warning of a missing digest.
-    if (!ProcessImage.matches(name)) {
+    if (!PlaceholderImage.matches(name)) {
       var image = resolve(name, auth(request));
       manifest.setMediaType(image.getMediaType()).setDigest(image.getDigest());
       manifest.setSize(image.getSize());

@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.log;
 
 import static dev.skein.api.http.ApiException.badRequest;
-import static dev.skein.api.operation.Access.INSPECT;
+import static dev.skein.api.operation.AccessLevel.INSPECT;
 import static dev.skein.api.operation.Operation.operation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -13,7 +13,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.GetResponse;
 import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogsRequest;
@@ -45,7 +45,7 @@ public record LogStream(ControlClient control, ObjectKind kind) {
   private static final String RAW = "application/vnd.docker.raw-stream";
 
   /// The response with a log, or with a command's output.
-  public static final Reply<Response> FRAMES = Reply.bytes(FRAMED, RAW);
+  public static final ReplyFormat<Response> FRAMES = ReplyFormat.bytes(FRAMED, RAW);
 
   private static final byte NOTICE = 4;
   private static final int FRAME_HEADER_BYTES = 8;
@@ -80,7 +80,7 @@ public record LogStream(ControlClient control, ObjectKind kind) {
           Response.Sink sink = framed ? client : frames -> client.write(unframed(frames));
           var warnings = new LinkedHashSet<String>();
           try {
-            var parts = new SwarmLogs(control, logs);
+            var parts = new ServiceLogReader(control, logs);
             for (var part = parts.read(); part != null; part = parts.read()) {
               if (parts.isInterrupted()) {
                 // The next leader is asked for all missing lines, and repeats its warnings.

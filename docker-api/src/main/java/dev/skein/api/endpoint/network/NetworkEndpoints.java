@@ -2,9 +2,9 @@ package dev.skein.api.endpoint.network;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.notFound;
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.DEPLOY;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonPrimitive;
@@ -16,7 +16,7 @@ import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.FilterValue;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.ContainerConnection;
@@ -55,13 +55,13 @@ public record NetworkEndpoints(
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("GET /networks?filters", "network.list", VIEW)
-            .answers(Reply.list(NetworkView.class), this::list),
+            .answers(ReplyFormat.list(NetworkView.class), this::list),
         operation("GET /skein/v1/network-doctor", "network.doctor", ADMIN)
             .answers(Diagnosis.class, _ -> diagnose()),
         operation("POST /networks/create", "network.create", DEPLOY)
             .takes(NetworkSpec.class, this::spec)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.MAKES_NETWORKS_ATTACHABLE)
-            .answers(Reply.created(CreatedNetwork.class), this::create),
+            .answers(ReplyFormat.created(CreatedNetwork.class), this::create),
         operation("POST /networks/prune?filters", "network.prune", ADMIN)
             .answers(PrunedNetworks.class, this::prune),
         operation("GET /networks/{id}?scope&verbose", "network.inspect", VIEW)

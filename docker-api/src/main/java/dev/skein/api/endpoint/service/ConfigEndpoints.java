@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.service;
 
-import static dev.skein.api.operation.Access.DEPLOY;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
@@ -10,7 +10,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.ObjectHandlers;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.api.operation.WarningsReply;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
@@ -28,12 +28,12 @@ public record ConfigEndpoints(ControlClient control, Kind<Config> kind) {
     var objects = new ObjectHandlers<>(control, kind);
     return List.of(
         operation("GET" + path + "?filters", kind + ".list", VIEW)
-            .answers(Reply.list(Config.class), objects::list),
+            .answers(ReplyFormat.list(Config.class), objects::list),
         operation("POST" + path + "/create", kind + ".create", DEPLOY)
             .takes(ConfigSpec.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
             .answers(
-                Reply.created(CreatedObject.class),
+                ReplyFormat.created(CreatedObject.class),
                 request ->
                     objects.create(request, Config.newBuilder().setSpec(request.body()).build())),
         operation("GET" + path + "/{id}", kind + ".inspect", VIEW)
@@ -41,7 +41,7 @@ public record ConfigEndpoints(ControlClient control, Kind<Config> kind) {
         operation("POST" + path + "/{id}/update?version", kind + ".update", DEPLOY)
             .takes(ConfigSpec.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
-            .answers(Reply.view(UpdateWarnings.class), this::update),
+            .answers(ReplyFormat.view(UpdateWarnings.class), this::update),
         operation("DELETE" + path + "/{id}", kind + ".remove", DEPLOY)
             .answersEmpty(204, objects::remove));
   }

@@ -2,7 +2,7 @@ package dev.skein.api.endpoint.service;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
-import dev.skein.api.endpoint.image.ProcessImage;
+import dev.skein.api.endpoint.image.PlaceholderImage;
 import dev.skein.api.endpoint.network.NetworkViews;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.proto.v1.Node;
@@ -88,7 +88,7 @@ public final class DockerViews {
   }
 
   private static JsonObject ensureContainerSpec(JsonObject taskSpec) {
-    ProcessImage.hideRuntime(taskSpec);
+    PlaceholderImage.hideRuntime(taskSpec);
     ensureObject(taskSpec, "ContainerSpec");
     return taskSpec;
   }

@@ -1,15 +1,15 @@
 package dev.skein.api.endpoint.service;
 
 import static dev.skein.api.http.ApiException.badRequest;
-import static dev.skein.api.operation.Access.DEPLOY;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.backend.ServiceNames;
-import dev.skein.api.endpoint.image.ProcessImage;
+import dev.skein.api.backend.ServiceNameGenerator;
+import dev.skein.api.endpoint.image.PlaceholderImage;
 import dev.skein.api.endpoint.image.RegistryEndpoints;
 import dev.skein.api.endpoint.log.LogStream;
 import dev.skein.api.http.Response;
@@ -17,9 +17,9 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.api.operation.WarningsReply;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.ServiceCounts;
 import dev.skein.model.SpecDefaults;
 import dev.skein.proto.v1.ConvergenceRequest;
@@ -42,7 +42,7 @@ import io.grpc.StatusException;
 import java.util.List;
 
 /// `/services`: the swarm's services.
-public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNames names) {
+public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNameGenerator names) {
   /// The number of generated names to try, as some may be taken.
   private static final int MAX_NAME_ATTEMPTS = 5;
 
@@ -50,14 +50,15 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
     return List.of(
         operation("GET /services?filters&status", "service.list", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
-            .answers(Reply.views(Service.class), new ServiceList(control, node)::handle),
+            .answers(
+                ReplyFormat.views(Service.class), new ServiceListEndpoint(control, node)::handle),
         operation("POST /services/create", "service.create", DEPLOY)
             .takes(ServiceSpec.class, ServiceEndpoints::spec)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
-            .answers(Reply.created(CreatedService.class), this::create),
+            .answers(ReplyFormat.created(CreatedService.class), this::create),
         operation("GET /services/{id}?insertDefaults", "service.inspect", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES, Quirk.PAUSES_FAILED_JOBS)
-            .answers(Reply.view(Service.class), this::inspect),
+            .answers(ReplyFormat.view(Service.class), this::inspect),
         operation("POST /services/{id}/update?version&rollback", "service.update", DEPLOY)
             .takes(ServiceSpec.class, ServiceEndpoints::spec)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_OWN_FIELDS)
@@ -70,7 +71,7 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
             .answers(
                 UpdateWarnings.class, request -> send(request, change(request).setPromote(true))),
         operation("DELETE /services/{id}", "service.remove", DEPLOY)
-            .answers(Reply.view(UpdateWarnings.class), this::remove),
+            .answers(ReplyFormat.view(UpdateWarnings.class), this::remove),
         operation("GET /skein/v1/services/{id}/explain", "service.explain", VIEW)
             .answers(ExplainServiceResponse.class, request -> explain(request.parameter("id"))),
         new LogStream(control, ObjectKind.OBJECT_KIND_SERVICE)
@@ -227,7 +228,7 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
     if (read.getTaskTemplate().getNetworksCount() == 0 && networks.getNetworksCount() > 0) {
       read = read.toBuilder().mergeTaskTemplate(networks).build();
     }
-    return ProcessImage.normalized(read);
+    return PlaceholderImage.normalized(read);
   }
 
   /// Returns the spec as the user wrote it, unless an older manager may lead: its admission fills
@@ -235,7 +236,8 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
   private ServiceSpec forLeader(ServiceSpec spec) {
     var replica = node.replica();
     var cluster = replica == null ? null : replica.cluster();
-    var isLeaderNew = cluster != null && Features.level(cluster) >= Feature.FEATURE_MACHINES_VALUE;
+    var isLeaderNew =
+        cluster != null && FeatureLevels.level(cluster) >= Feature.FEATURE_MACHINES_VALUE;
     return isLeaderNew ? spec : ServiceCounts.filled(spec);
   }
 

@@ -1,6 +1,6 @@
 package dev.skein.api.endpoint.service;
 
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonArray;
@@ -12,7 +12,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.GetResponse;
 import dev.skein.proto.v1.ObjectKind;
@@ -36,10 +36,10 @@ public record TaskEndpoints(ControlClient control, LocalNode node) {
     return List.of(
         operation("GET /tasks?filters", "task.list", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
-            .answers(Reply.views(Task.class), this::list),
+            .answers(ReplyFormat.views(Task.class), this::list),
         operation("GET /tasks/{id}", "task.inspect", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
-            .answers(Reply.view(Task.class), this::inspect),
+            .answers(ReplyFormat.view(Task.class), this::inspect),
         new LogStream(control, ObjectKind.OBJECT_KIND_TASK)
             .declared("/tasks/{id}/logs", "task.logs"));
   }

@@ -1,12 +1,12 @@
 package dev.skein.api.endpoint.stack;
 
 import static dev.skein.api.http.ApiException.badRequest;
-import static dev.skein.api.operation.Access.DEPLOY;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
-import dev.skein.api.endpoint.image.ProcessImage;
+import dev.skein.api.endpoint.image.PlaceholderImage;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
@@ -76,7 +76,7 @@ public record StackEndpoints(ControlClient control) {
       throws StatusException {
     var asked = request.body().toBuilder().setName(name(request, request.body().getName()));
     for (var service : asked.getContentBuilder().getServicesBuilderList()) {
-      service.setSpec(ProcessImage.normalized(service.getSpec()));
+      service.setSpec(PlaceholderImage.normalized(service.getSpec()));
     }
     return indexed(request, control.call().deployStack(asked.build()));
   }
@@ -110,7 +110,7 @@ public record StackEndpoints(ControlClient control) {
       project
           .getContentBuilder()
           .getServicesBuilderList()
-          .forEach(each -> each.setSpec(ProcessImage.normalized(each.getSpec())));
+          .forEach(each -> each.setSpec(PlaceholderImage.normalized(each.getSpec())));
     }
     return control.call().createRun(asked.build());
   }

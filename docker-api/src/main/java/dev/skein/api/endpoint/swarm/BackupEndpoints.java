@@ -2,8 +2,8 @@ package dev.skein.api.endpoint.swarm;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.unavailable;
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.KEYS;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.KEYS;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonObject;
@@ -17,7 +17,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.RepositoryLocation;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupInfo;
@@ -27,7 +27,7 @@ import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RejoinRequest;
 import dev.skein.proto.v1.RestoreRequest;
-import dev.skein.state.Backup;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.seal.Passphrase;
 import io.grpc.StatusException;
@@ -57,18 +57,18 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
     return List.of(
         operation("POST /skein/v1/swarm/backup", "swarm.backup", KEYS)
             .takes(BackupRequest.class)
-            .answers(Reply.bytes(FILE), this::backup),
+            .answers(ReplyFormat.bytes(FILE), this::backup),
         operation("POST /skein/v1/swarm/backup/inspect", "swarm.backup.inspect", ADMIN)
             .takes(BackupRequest.class)
-            .answers(Reply.view(BackupInfo.class).or(101), BackupEndpoints::inspect),
+            .answers(ReplyFormat.view(BackupInfo.class).or(101), BackupEndpoints::inspect),
         operation("POST /skein/v1/swarm/restore", "swarm.restore", ADMIN)
             .takes(RestoreRequest.class)
-            .answers(Reply.view(BackupInfo.class).or(101), this::restore),
+            .answers(ReplyFormat.view(BackupInfo.class).or(101), this::restore),
         operation("POST /skein/v1/repositories/{id}/swarm-backup", "swarm.backup.repository", KEYS)
-            .answers(Reply.lines(BackupProgress.class), this::backUpToRepository),
+            .answers(ReplyFormat.lines(BackupProgress.class), this::backUpToRepository),
         operation("POST /skein/v1/swarm/recover", "swarm.recover", ADMIN)
             .takes(RestoreRequest.class)
-            .answers(Reply.lines(BackupProgress.class), this::recover),
+            .answers(ReplyFormat.lines(BackupProgress.class), this::recover),
         operation("POST /skein/v1/swarm/rejoin", "swarm.rejoin", ADMIN)
             .takes(RejoinRequest.class)
             .answersEmpty(200, this::rejoin));
@@ -76,7 +76,7 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
 
   private Response backup(ApiRequest<BackupRequest> request) {
     var passphrase = passphrase(request.body().getPassphrase(), true);
-    var backup = Backup.of(latest(), clock.instant());
+    var backup = ClusterBackup.of(latest(), clock.instant());
     return new Response.Stream(
             FILE, sink -> backup.write(ByteStreams.of(sink), passphrase, new SecureRandom()))
         .at(backup.info().getIndex());
@@ -104,7 +104,7 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
 
   private static Response inspect(ApiRequest<BackupRequest> request) {
     var passphrase = passphrase(request.body().getPassphrase(), false);
-    return receive(file -> ProtoJson.toJson(Backup.verify(file, passphrase)));
+    return receive(file -> ProtoJson.toJson(ClusterBackup.verify(file, passphrase)));
   }
 
   private Response restore(ApiRequest<RestoreRequest> request) {
@@ -119,7 +119,7 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
     }
     return receive(
         file -> {
-          var backup = Backup.read(file, passphrase);
+          var backup = ClusterBackup.read(file, passphrase);
           var json = ProtoJson.toJson(backup.info());
           json.addProperty("NodeID", node.restore(restore, backup));
           return json;
@@ -137,7 +137,7 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
   private Response.Body backUpToRepository(ApiRequest<?> request) throws StatusException {
     var found = control.get(ObjectKind.OBJECT_KIND_REPOSITORY, request.parameter("id"));
     var name = found.getObject().getRepository().getSpec().getName();
-    var backup = Backup.of(latest(), clock.instant());
+    var backup = ClusterBackup.of(latest(), clock.instant());
     return reporting(
         lines -> {
           Consumer<String> activity =
@@ -173,7 +173,7 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
         for (var activity = line; line.hasActivity() || line.hasContents(); ) {
           line = Objects.requireNonNullElse(lines.poll(1, TimeUnit.SECONDS), activity);
           activity = line.hasActivity() ? line : activity;
-          sink.write(Reply.line(line));
+          sink.write(ReplyFormat.line(line));
         }
       } finally {
         thread.interrupt();

@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.swarm;
 
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonArray;
@@ -14,7 +14,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.api.operation.WarningsReply;
 import dev.skein.proto.v1.LeadNodeRequest;
 import dev.skein.proto.v1.Node;
@@ -34,19 +34,19 @@ public record NodeEndpoints(ControlClient control, LocalNode node) {
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("GET /nodes?filters", "node.list", VIEW)
-            .answers(Reply.views(Node.class), this::list),
+            .answers(ReplyFormat.views(Node.class), this::list),
         operation("GET /nodes/{id}", "node.inspect", VIEW)
-            .answers(Reply.view(Node.class), this::inspect),
+            .answers(ReplyFormat.view(Node.class), this::inspect),
         operation("POST /nodes/{id}/update?version", "node.update", ADMIN)
             .takes(NodeSpec.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_OWN_FIELDS)
-            .answers(Reply.view(UpdateWarnings.class), this::update),
+            .answers(ReplyFormat.view(UpdateWarnings.class), this::update),
         operation("POST /skein/v1/nodes/{id}/preview", "node.preview", ADMIN)
             .takes(NodeSpec.class)
             .audited(AuditMode.NEVER)
             .answers(UpdateWarnings.class, this::preview),
         operation("DELETE /nodes/{id}?force", "node.remove", ADMIN)
-            .answers(Reply.view(UpdateWarnings.class), this::remove),
+            .answers(ReplyFormat.view(UpdateWarnings.class), this::remove),
         operation("POST /skein/v1/nodes/{id}/lead", "node.lead", ADMIN)
             .answersEmpty(200, this::lead));
   }
@@ -68,7 +68,7 @@ public record NodeEndpoints(ControlClient control, LocalNode node) {
   private JsonObject view(Node shown, Map<String, JsonObject> parsed) {
     var roots = shown.getDescription().getTlsInfo().getTrustRoot();
     return DockerViews.node(
-        shown, parsed.computeIfAbsent(roots.isEmpty() ? root() : roots, ClusterView::tlsInfo));
+        shown, parsed.computeIfAbsent(roots.isEmpty() ? root() : roots, SwarmView::tlsInfo));
   }
 
   /// Returns the cluster's root from this manager's own replica, for nodes that have reported none.

@@ -2,8 +2,8 @@ package dev.skein.api.endpoint.swarm;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.unavailable;
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.KEYS;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.KEYS;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonPrimitive;
@@ -17,7 +17,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
@@ -40,11 +40,11 @@ public record SwarmEndpoints(ControlClient control, LocalNode node) {
     return List.of(
         operation("GET /swarm", "swarm.inspect", KEYS)
             .audited(AuditMode.ONCE_A_MINUTE)
-            .answers(Reply.view(Cluster.class), _ -> inspect()),
+            .answers(ReplyFormat.view(Cluster.class), _ -> inspect()),
         operation("POST /swarm/init", "swarm.init", ADMIN)
             .takes(InitRequest.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_LISTEN_ADDRESS)
-            .answers(Reply.view(StringValue.class), this::init),
+            .answers(ReplyFormat.view(StringValue.class), this::init),
         operation("POST /swarm/join", "swarm.join", ADMIN)
             .takes(JoinRequest.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
@@ -64,8 +64,8 @@ public record SwarmEndpoints(ControlClient control, LocalNode node) {
   }
 
   private Response inspect() throws StatusException, InterruptedException {
-    var cluster = ClusterView.read(control);
-    var json = ClusterView.json(cluster);
+    var cluster = SwarmView.read(control);
+    var json = SwarmView.json(cluster);
     json.add("JoinTokens", ProtoJson.toJson(cluster.getJoinTokens()));
     return Response.json(json);
   }
@@ -132,7 +132,7 @@ public record SwarmEndpoints(ControlClient control, LocalNode node) {
   }
 
   private UnlockKey unlockKey() throws StatusException, InterruptedException {
-    return UnlockKey.newBuilder().setUnlockKey(ClusterView.read(control).getUnlockKey()).build();
+    return UnlockKey.newBuilder().setUnlockKey(SwarmView.read(control).getUnlockKey()).build();
   }
 
   private void unlock(ApiRequest<UnlockRequest> request) throws InterruptedException {

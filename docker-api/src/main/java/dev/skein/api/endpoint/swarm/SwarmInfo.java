@@ -34,7 +34,7 @@ public record SwarmInfo(ControlClient control, LocalNode node) {
   }
 
   private void addCluster(JsonObject json) throws StatusException, InterruptedException {
-    json.add("Cluster", ClusterView.json(ClusterView.read(control)));
+    json.add("Cluster", SwarmView.json(SwarmView.read(control)));
     var nodes = control.list(ObjectKind.OBJECT_KIND_NODE, List.of(), false).getObjectsList();
     json.addProperty("Nodes", nodes.size());
     json.addProperty(

@@ -1,8 +1,8 @@
 package dev.skein.api.endpoint.system;
 
 import static dev.skein.api.http.ApiException.unavailable;
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.KEYS;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.KEYS;
 import static dev.skein.api.operation.Operation.operation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -15,7 +15,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.host.jvm.HeapUse;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.model.Times;
@@ -43,7 +43,8 @@ public record DaemonEndpoints(
             .answers(Diagnosis.class, this::diagnosis),
         operation("GET /skein/v1/support-bundle", "support-bundle.inspect", KEYS)
             .answers(
-                Reply.views(BundleFile.class), _ -> new Response.Stream(Reply.JSON, this::bundle)));
+                ReplyFormat.views(BundleFile.class),
+                _ -> new Response.Stream(ReplyFormat.JSON, this::bundle)));
   }
 
   /// This node and its daemon: versions, capabilities with the reasons for missing ones, memory.

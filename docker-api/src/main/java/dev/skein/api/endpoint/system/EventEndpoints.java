@@ -1,8 +1,8 @@
 package dev.skein.api.endpoint.system;
 
 import static dev.skein.api.http.ApiException.badRequest;
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Timestamp;
@@ -14,7 +14,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainersGrpc;
 import dev.skein.proto.v1.Event;
@@ -48,7 +48,7 @@ public record EventEndpoints(ControlClient control, LocalNode node, InstantSourc
     return List.of(
         operation("GET /events?filters&since&until&afterIndex", "system.events", VIEW)
             .forDocker(Quirk.ADDS_CONTAINER_EVENTS)
-            .answers(Reply.lines(EventLine.class), this::stream));
+            .answers(ReplyFormat.lines(EventLine.class), this::stream));
   }
 
   private Response.Body stream(ApiRequest<?> request) throws StatusException, InterruptedException {
@@ -75,7 +75,7 @@ public record EventEndpoints(ControlClient control, LocalNode node, InstantSourc
     Response.Body swarm =
         sink -> {
           if (awaitManager(until)) {
-            var all = new SwarmEvents(control, events.build(), clock);
+            var all = new SwarmEventReader(control, events.build(), clock);
             for (var event = all.read(); event != null; event = all.read()) {
               sink.write(line(event));
             }
@@ -173,6 +173,6 @@ public record EventEndpoints(ControlClient control, LocalNode node, InstantSourc
       line.setScope("local").setStatus(event.getAction()).setId(event.getActorId());
       line.setFrom(event.getAttributesOrDefault("image", ""));
     }
-    return Reply.line(line.build());
+    return ReplyFormat.line(line.build());
   }
 }

@@ -1,15 +1,15 @@
 package dev.skein.api.endpoint.system;
 
-import static dev.skein.api.operation.Access.OPEN;
+import static dev.skein.api.operation.AccessLevel.OPEN;
 import static dev.skein.api.operation.Operation.operation;
 
-import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
-import dev.skein.api.operation.Access;
+import dev.skein.api.operation.AccessLevel;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.UserRole;
 import java.io.IOException;
@@ -17,13 +17,13 @@ import java.util.List;
 import java.util.Map;
 
 /// `/metrics`, and `/livez` and `/readyz` in the format of Kubernetes and etcd.
-public record MonitorEndpoints(Monitor monitor) {
+public record MonitorEndpoints(DaemonMonitor monitor) {
   private static final Map<String, String> PROMETHEUS_TEXT =
       Map.of("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
 
   /// They change nothing and show no secret, but the metrics name all services.
-  public List<Operation<?, ?>> operations(Access metrics) {
-    var text = Reply.bytes("text/plain");
+  public List<Operation<?, ?>> operations(AccessLevel metrics) {
+    var text = ReplyFormat.bytes("text/plain");
     return List.of(
         operation("GET /metrics", "system.metrics", metrics).answers(text, _ -> metrics()),
         operation("GET /livez?exclude&verbose", "system.live", OPEN)
@@ -41,9 +41,9 @@ public record MonitorEndpoints(Monitor monitor) {
     return new Response.Text(200, monitor.metrics(), PROMETHEUS_TEXT);
   }
 
-  private static Response health(ApiRequest<?> request, List<Monitor.Check> checks) {
+  private static Response health(ApiRequest<?> request, List<DaemonMonitor.Check> checks) {
     var excluded = request.values("exclude");
-    var names = checks.stream().map(Monitor.Check::name).toList();
+    var names = checks.stream().map(DaemonMonitor.Check::name).toList();
     if (!names.containsAll(excluded)) {
       throw ApiException.badRequest(
           "invalid 'exclude': the checks are " + String.join(", ", names));

@@ -1,6 +1,6 @@
 package dev.skein.api.endpoint.system;
 
-import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Empty;

@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.system;
 
-import static dev.skein.api.operation.Access.OPEN;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.OPEN;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Empty;
@@ -14,7 +14,7 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.LocalNodeInfo;
@@ -44,11 +44,11 @@ public record SystemEndpoints(
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("GET /_ping", "system.ping", OPEN)
-            .answers(Reply.bytes("text/plain"), _ -> ping()),
+            .answers(ReplyFormat.bytes("text/plain"), _ -> ping()),
         operation("GET /version", "system.version", OPEN)
             .answers(VersionInfo.class, _ -> version()),
         operation("GET /info", "system.info", VIEW)
-            .answers(Reply.view(SystemInfo.class), _ -> info()));
+            .answers(ReplyFormat.view(SystemInfo.class), _ -> info()));
   }
 
   private Response ping() {

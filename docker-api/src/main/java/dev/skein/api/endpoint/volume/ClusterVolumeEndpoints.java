@@ -1,8 +1,8 @@
 package dev.skein.api.endpoint.volume;
 
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.DEPLOY;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;

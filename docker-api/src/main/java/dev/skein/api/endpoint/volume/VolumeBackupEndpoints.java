@@ -1,14 +1,14 @@
 package dev.skein.api.endpoint.volume;
 
-import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.ObjectHandlers;
 import dev.skein.api.operation.Operation;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.BackupVolumeRequest;
 import dev.skein.proto.v1.ForgetSnapshotRequest;
 import dev.skein.proto.v1.ObjectKind;
@@ -41,10 +41,10 @@ public record VolumeBackupEndpoints(ControlClient control) {
     var repositories = new ObjectHandlers<>(control, Kinds.REPOSITORY);
     return List.of(
         operation("GET /skein/v1/repositories?filters", "repository.list", VIEW)
-            .answers(Reply.list(Repository.class), repositories::list),
+            .answers(ReplyFormat.list(Repository.class), repositories::list),
         operation("POST /skein/v1/repositories?unchecked", "repository.create", ADMIN)
             .takes(RepositorySpec.class)
-            .answers(Reply.created(SavedRepository.class), request -> save(request, "")),
+            .answers(ReplyFormat.created(SavedRepository.class), request -> save(request, "")),
         operation("GET /skein/v1/repositories/{id}", "repository.inspect", VIEW)
             .answers(Repository.class, repositories::inspect),
         operation(

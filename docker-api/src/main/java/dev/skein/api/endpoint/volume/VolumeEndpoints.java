@@ -1,6 +1,6 @@
 package dev.skein.api.endpoint.volume;
 
-import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Empty;
@@ -9,7 +9,7 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
-import dev.skein.api.operation.Reply;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.PrunedVolumes;
@@ -36,7 +36,7 @@ public record VolumeEndpoints(LocalNode node) {
         operation("POST /volumes/create", "volume.create", ADMIN)
             .takes(CreateVolumeRequest.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
-            .answers(Reply.created(Volume.class), this::create),
+            .answers(ReplyFormat.created(Volume.class), this::create),
         operation("POST /volumes/prune?filters", "volume.prune", ADMIN)
             .answers(PrunedVolumes.class, this::prune),
         operation("GET /volumes/{name}", "volume.inspect", ADMIN)

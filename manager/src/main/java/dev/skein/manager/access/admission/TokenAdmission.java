@@ -3,12 +3,12 @@ package dev.skein.manager.access.admission;
 import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Credential;
 import dev.skein.model.Times;
+import dev.skein.model.TokenCredential;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.Principal;
@@ -45,10 +45,10 @@ public final class TokenAdmission {
   private TokenAdmission() {}
 
   /// Creates an API token for programs.
-  public record Create(CreateTokenRequest request, Credential credential, Instant now)
+  public record Create(CreateTokenRequest request, TokenCredential credential, Instant now)
       implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       var lifetime = request.hasLifetime() ? Times.duration(request.getLifetime()) : LIFETIME;
       if (lifetime.isNegative() || lifetime.compareTo(LIFETIME_MAX) > 0) {
         throw invalid("a token expires within %d days from now, or never", LIFETIME_MAX.toDays());
@@ -70,7 +70,7 @@ public final class TokenAdmission {
   }
 
   /// Creates a link for the caller, or for a named user.
-  public record CreateLink(String user, Principal caller, Credential credential, Instant now)
+  public record CreateLink(String user, Principal caller, TokenCredential credential, Instant now)
       implements Mutation.WithRules {
     /// A caller without a token creates a link without a user, which has admin rights.
     @Override
@@ -85,7 +85,7 @@ public final class TokenAdmission {
     }
 
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       var link = Token.newBuilder().setUser(caller.getUser());
       if (!caller.getTokenId().isEmpty()) {
         var shown = shown(state, caller, now);
@@ -105,7 +105,7 @@ public final class TokenAdmission {
 
   /// Trades the caller's link or API token for a session. If a link is traded twice, the second
   /// trade conflicts with the link's removal.
-  public record BeginSession(Principal caller, Credential credential, Instant now)
+  public record BeginSession(Principal caller, TokenCredential credential, Instant now)
       implements Mutation.WithRules {
     @Override
     public UserRole role() {
@@ -113,7 +113,7 @@ public final class TokenAdmission {
     }
 
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       var shown = shown(state, caller, now);
       var session =
           Token.newBuilder()
@@ -142,7 +142,7 @@ public final class TokenAdmission {
     }
 
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       if (shown(state, caller, now).getKind() != TokenKind.TOKEN_KIND_SESSION) {
         throw invalid("only a session can log out");
       }
@@ -153,11 +153,11 @@ public final class TokenAdmission {
   /// Removes a token with its links and sessions.
   public record Remove(String ref) implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
-      var id = Lookup.object(state, Kinds.TOKEN, ref).getId();
+    public AdmissionResult decide(ClusterState state) throws Rejection {
+      var id = ObjectLookup.object(state, Kinds.TOKEN, ref).getId();
       var changes =
           removal(state, each -> id.equals(each.getId()) || id.equals(each.getParentId()));
-      return new Admitted(id, changes, List.of());
+      return new AdmissionResult(id, changes, List.of());
     }
   }
 
@@ -179,7 +179,7 @@ public final class TokenAdmission {
   }
 
   private static Token.Builder owned(ClusterState state, String ref) throws Rejection {
-    var user = Lookup.object(state, Kinds.USER, ref);
+    var user = ObjectLookup.object(state, Kinds.USER, ref);
     return Token.newBuilder().setUserId(user.getId()).setUser(user.getSpec().getName());
   }
 
@@ -215,8 +215,8 @@ public final class TokenAdmission {
     return siblings(state, token).stream().skip(max - 1).toList();
   }
 
-  private static Admitted added(
-      ClusterState state, Token.Builder token, Credential credential, List<Token> removed)
+  private static AdmissionResult added(
+      ClusterState state, Token.Builder token, TokenCredential credential, List<Token> removed)
       throws Rejection {
     if (state.objects(Kinds.TOKEN).size() - removed.size() >= Kinds.TOKEN.limit()) {
       throw exhausted(
@@ -227,6 +227,6 @@ public final class TokenAdmission {
     var changes = new ArrayList<>(List.of(ChangeSets.create(Kinds.TOKEN, token.build())));
     removed.forEach(
         old -> changes.add(ChangeSets.remove(Kinds.TOKEN, old.getId(), old.getVersion())));
-    return new Admitted(credential.id(), changes, List.of());
+    return new AdmissionResult(credential.id(), changes, List.of());
   }
 }

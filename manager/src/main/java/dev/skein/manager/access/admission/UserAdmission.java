@@ -2,11 +2,11 @@ package dev.skein.manager.access.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Principals;
@@ -44,7 +44,7 @@ public final class UserAdmission implements KindRules<User> {
   }
 
   @Override
-  public Admitted create(ClusterState state, User asked, String id) throws Rejection {
+  public AdmissionResult create(ClusterState state, User asked, String id) throws Rejection {
     var name = asked.getSpec().getName();
     if (!NAME.matcher(name).matches()) {
       throw invalid(
@@ -56,13 +56,13 @@ public final class UserAdmission implements KindRules<User> {
       throw invalid("the user name '%s' is reserved for the audit log: choose another", name);
     }
     var user = User.newBuilder().setId(id).setSpec(checked(asked.getSpec()));
-    return Admitted.of(id, ChangeSets.create(kind(), user.build()));
+    return AdmissionResult.of(id, ChangeSets.create(kind(), user.build()));
   }
 
   /// Updates a user. If the new spec has no name, the user keeps the old name.
   @Override
-  public Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
-    var user = Lookup.object(state, kind(), update.request().getRef());
+  public AdmissionResult update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
+    var user = ObjectLookup.object(state, kind(), update.request().getRef());
     var asked = kind().in(update.request().getObject());
     var version = user.getVersion();
     Mutation.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
@@ -71,16 +71,16 @@ public final class UserAdmission implements KindRules<User> {
       throw invalid("user %s can't be renamed: create another one", name);
     }
     var updated = user.toBuilder().setSpec(checked(asked.getSpec()).setName(name));
-    return Admitted.of(user.getId(), ChangeSets.update(kind(), updated.build()));
+    return AdmissionResult.of(user.getId(), ChangeSets.update(kind(), updated.build()));
   }
 
   @Override
-  public Admitted remove(ClusterState state, String ref) throws Rejection {
-    var user = Lookup.object(state, kind(), ref);
+  public AdmissionResult remove(ClusterState state, String ref) throws Rejection {
+    var user = ObjectLookup.object(state, kind(), ref);
     var changes =
         new ArrayList<>(List.of(ChangeSets.remove(kind(), user.getId(), user.getVersion())));
     changes.addAll(TokenAdmission.removal(state, token -> token.getUserId().equals(user.getId())));
-    return new Admitted(user.getId(), changes, List.of());
+    return new AdmissionResult(user.getId(), changes, List.of());
   }
 
   /// Validates the spec and returns it without duplicate stacks and shares.

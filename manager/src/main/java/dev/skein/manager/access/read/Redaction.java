@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
-import dev.skein.host.log.Scrubber;
+import dev.skein.host.log.SecretScrubber;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.state.Kinds;
 import java.util.HashSet;
@@ -189,7 +189,7 @@ public final class Redaction {
   /// How much of each value the scrubber learns, which bounds its memory.
   private static final int LEARNT_MAX = 4096;
 
-  private final Scrubber scrubber = new Scrubber();
+  private final SecretScrubber scrubber = new SecretScrubber();
 
   private final Set<String> serviceNames = new HashSet<>();
   private final boolean forViewers;
@@ -260,13 +260,13 @@ public final class Redaction {
 
   /// Removes the withheld values from free text.
   public String scrub(String text) {
-    var cut = BACKUP_OUTPUT.matcher(text).replaceAll("$1" + Scrubber.REDACTED);
-    return scrubber.scrub(cut).replace(Scrubber.REDACTED, placeholder());
+    var cut = BACKUP_OUTPUT.matcher(text).replaceAll("$1" + SecretScrubber.REDACTED);
+    return scrubber.scrub(cut).replace(SecretScrubber.REDACTED, placeholder());
   }
 
   /// Removes the withheld values and a probe's output from one of Skein's sentences.
   String sentence(String text) {
-    return scrub(HEALTH_OUTPUT.matcher(text).replaceFirst("$1" + Scrubber.REDACTED));
+    return scrub(HEALTH_OUTPUT.matcher(text).replaceFirst("$1" + SecretScrubber.REDACTED));
   }
 
   /// Returns a redacted copy of the message.
@@ -323,6 +323,6 @@ public final class Redaction {
   }
 
   private String placeholder() {
-    return forViewers ? HIDDEN : Scrubber.REDACTED;
+    return forViewers ? HIDDEN : SecretScrubber.REDACTED;
   }
 }

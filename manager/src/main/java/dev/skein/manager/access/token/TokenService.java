@@ -5,15 +5,15 @@ import dev.skein.manager.access.admission.TokenAdmission;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.admission.CreateRouteAuthority;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.ApiToken;
-import dev.skein.model.Credential;
 import dev.skein.model.Principals;
 import dev.skein.model.Sha256;
+import dev.skein.model.TokenCredential;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreatedToken;
 import dev.skein.proto.v1.RemoveTokenRequest;
@@ -79,8 +79,9 @@ public final class TokenService extends TokensGrpc.TokensImplBase {
         observer, () -> mutations.commit(new TokenAdmission.Remove(request.getRef())).version());
   }
 
-  private void issue(StreamObserver<CreatedToken> observer, Function<Credential, Mutation> change) {
-    var credential = Credential.create(new IdSource(random).next(), random);
+  private void issue(
+      StreamObserver<CreatedToken> observer, Function<TokenCredential, Mutation> change) {
+    var credential = TokenCredential.create(new IdSource(random).next(), random);
     UnaryResponse.to(
         observer,
         () -> {
@@ -98,12 +99,12 @@ public final class TokenService extends TokensGrpc.TokensImplBase {
   }
 
   /// Adds the data that a client needs to find the managers and to recognise them.
-  private String withDirections(Credential credential)
+  private String withDirections(TokenCredential credential)
       throws Rejection, StatusException, InterruptedException {
-    if (!Lookup.cluster(store.state()).hasRouteAuthority()) {
+    if (!ObjectLookup.cluster(store.state()).hasRouteAuthority()) {
       var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
     }
-    var root = Lookup.cluster(store.state()).getRouteAuthority().getCertificate();
+    var root = ObjectLookup.cluster(store.state()).getRouteAuthority().getCertificate();
     var digest = Sha256.hex(Pem.decode(Pem.CERTIFICATE, root));
     return new ApiToken(credential.text(), digest, ApiPortSettings.addresses(store.state())).text();
   }

@@ -44,7 +44,8 @@ final class CrossStackConflicts {
 
   /// @param before the default instance for a new service
   /// @param isGiven whether the deployer has sent a login itself
-  void check(Service before, Service after, Predicate<RegistryAuth> isGiven, Denials denials)
+  void check(
+      Service before, Service after, Predicate<RegistryAuth> isGiven, DeployerDenials denials)
       throws Rejection {
     var spec = after.getSpec();
     for (var route : spec.getRoutesList()) {
@@ -73,7 +74,7 @@ final class CrossStackConflicts {
     return services.stream().flatMap(service -> service.getSpec().getRoutesList().stream());
   }
 
-  private void checkHost(String host, Denials denials) throws Rejection {
+  private void checkHost(String host, DeployerDenials denials) throws Rejection {
     if (routes(foreign).anyMatch(route -> route.getHost().equals(host))) {
       denials.requireShared(SHARE_KIND_HOST, host, "has routes outside your stacks");
     }
@@ -110,7 +111,7 @@ final class CrossStackConflicts {
   }
 
   /// A task looks a name up in all its networks before it asks its node's name servers.
-  private void checkNames(Set<String> names, String id, Denials denials) throws Rejection {
+  private void checkNames(Set<String> names, String id, DeployerDenials denials) throws Rejection {
     var network = tenant.state().objects(Kinds.NETWORK).get(id);
     var asked =
         foreign.stream()
@@ -142,7 +143,7 @@ final class CrossStackConflicts {
       ImageName image,
       @Nullable RegistryAuth login,
       Predicate<RegistryAuth> isGiven,
-      Denials denials)
+      DeployerDenials denials)
       throws Rejection {
     var name = SpecRights.repository(image);
     if (login != null

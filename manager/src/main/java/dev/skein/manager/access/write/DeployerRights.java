@@ -5,7 +5,7 @@ import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.ImageName;
@@ -85,11 +85,11 @@ public final class DeployerRights {
     }
     var stack = Stacks.owner(kind, is);
     var name = name(is);
-    var denials = new Denials(tenant, kind + " " + name);
+    var denials = new DeployerDenials(tenant, kind + " " + name);
     if (old == null) {
       checkName(kind, stack, name);
     } else if (!tenant.hasStack(Stacks.owner(kind, old))) {
-      throw new Denials(tenant, "a " + kind + " outside your stacks")
+      throw new DeployerDenials(tenant, "a " + kind + " outside your stacks")
           .of("only an admin may change it");
     } else if (!Stacks.owner(kind, old).equals(stack)) {
       throw denials.of("only an admin may change the label " + Stacks.LABEL);
@@ -122,7 +122,7 @@ public final class DeployerRights {
 
   public void requireStack(String stack) throws Rejection {
     if (!tenant.hasStack(stack)) {
-      throw new Denials(tenant, "stack " + stack)
+      throw new DeployerDenials(tenant, "stack " + stack)
           .of(
               "it is not one of your stacks; an admin can add it with \"skein user update %s --stack-add %s\""
                   .formatted(tenant.principal().getUser(), stack));
@@ -131,7 +131,7 @@ public final class DeployerRights {
 
   /// Refuses unless the volume belongs to one of the deployer's stacks. A share does not suffice.
   public void requireOwnVolume(String name) throws Rejection {
-    var denials = new Denials(tenant, "volume " + name);
+    var denials = new DeployerDenials(tenant, "volume " + name);
     if (!new SpecRights(tenant, before, ServiceSpec.getDefaultInstance(), denials)
         .isOwnVolume(name)) {
       throw denials.of("it belongs to none of your stacks, so only an admin may copy its files");
@@ -141,7 +141,7 @@ public final class DeployerRights {
   /// Checks the name of a new object or version. The name of one of the stack's objects may stay.
   public <M extends Message> void checkName(Kind<M> kind, String stack, String name)
       throws Rejection {
-    var denials = new Denials(tenant, kind + " " + name);
+    var denials = new DeployerDenials(tenant, kind + " " + name);
     if (stack.isEmpty()) {
       throw denials.of(
           "it must belong to one of your stacks (%s): name it STACK_NAME, and give it the label %s=STACK"
@@ -162,7 +162,7 @@ public final class DeployerRights {
   /// Checks a new network, secret or config.
   public <M extends Message> void checkNew(Kind<M> kind, M object) throws Rejection {
     if (object instanceof Network network) {
-      new Denials(tenant, kind + " " + name(object)).requireAllowed(network.getSpec());
+      new DeployerDenials(tenant, kind + " " + name(object)).requireAllowed(network.getSpec());
     }
     checkName(kind, Stacks.owner(kind, object), name(object));
   }
@@ -182,7 +182,8 @@ public final class DeployerRights {
   }
 
   private void checkSpec(ServiceSpec spec) throws Rejection {
-    new SpecRights(tenant, after, spec, new Denials(tenant, "service " + spec.getName())).check();
+    new SpecRights(tenant, after, spec, new DeployerDenials(tenant, "service " + spec.getName()))
+        .check();
   }
 
   /// Labels count, because placeholders can name them.
@@ -226,7 +227,7 @@ public final class DeployerRights {
   /// @param consequence for the user
   public void requireUnprivileged(Service service, String consequence) throws Rejection {
     var denials =
-        new Denials(
+        new DeployerDenials(
             tenant,
             "service %s has rights that you lack, so %s"
                 .formatted(service.getSpec().getName(), consequence));
@@ -242,14 +243,15 @@ public final class DeployerRights {
     }
   }
 
-  private void requireOnlyOwnUsers(boolean secret, String name, Denials denials) throws Rejection {
+  private void requireOnlyOwnUsers(boolean secret, String name, DeployerDenials denials)
+      throws Rejection {
     var cluster = before.cluster();
     if (secret
         && cluster != null
         && cluster.getSpec().getBackup().getSecret().equalsIgnoreCase(name)) {
       throw denials.of("the scheduled backups use it, so only an admin may change it");
     }
-    if (secret && Repositories.using(before, name) != null) {
+    if (secret && BackupRepositories.using(before, name) != null) {
       throw denials.of("a repository uses it, so only an admin may change it");
     }
     requireOnlyOwnUsers(
@@ -266,7 +268,8 @@ public final class DeployerRights {
   }
 
   /// Changing a file or a tag changes what its users run, now or after a rollback.
-  private void requireOnlyOwnUsers(Predicate<ServiceSpec> uses, Denials denials) throws Rejection {
+  private void requireOnlyOwnUsers(Predicate<ServiceSpec> uses, DeployerDenials denials)
+      throws Rejection {
     for (var service : before.services().values()) {
       var left = after.service(service.getId());
       var usesNow = uses.test(service.getSpec());
@@ -299,7 +302,7 @@ public final class DeployerRights {
     var subject =
         "a rollback would give service %s rights that you lack, so run \"skein service update --force\" on it before you change its %s"
             .formatted(service.getSpec().getName(), changed);
-    new SpecRights(tenant, before, spec.build(), new Denials(tenant, subject)).check();
+    new SpecRights(tenant, before, spec.build(), new DeployerDenials(tenant, subject)).check();
   }
 
   private void checkTags(Image was, Image is) throws Rejection {
@@ -308,7 +311,7 @@ public final class DeployerRights {
         continue;
       }
       var name = ImageName.parse(tag);
-      var denials = new Denials(tenant, "image " + name.familiar());
+      var denials = new DeployerDenials(tenant, "image " + name.familiar());
       if (!tenant.areOwn(tenant.owners(name))) {
         throw denials.of(
             "you may push only images that are named after one of your stacks (%s), such as STACK-web"

@@ -11,7 +11,7 @@ import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.FileReference;
 import dev.skein.model.ImageName;
@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks that a service's spec gives its tasks nothing beyond a deployer's rights. The spec need
 /// not be valid.
-record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials denials) {
+record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerDenials denials) {
   private static final String FOREIGN = "does not belong to your stacks";
   private static final int PORT_MIN = 1_024;
 
@@ -75,7 +75,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
       if (linked.contains(form.getName())) {
         var subject =
             "%s shares namespaces with service %s".formatted(denials.subject(), form.getName());
-        new SpecRights(tenant, state, form, new Denials(tenant, subject)).checkOwn();
+        new SpecRights(tenant, state, form, new DeployerDenials(tenant, subject)).checkOwn();
       }
     }
   }
@@ -168,7 +168,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, Denials d
         throw denials.unshared(share, written, FOREIGN);
       }
     }
-    if (kind.equals(Kinds.SECRET) && Repositories.using(state, name) != null) {
+    if (kind.equals(Kinds.SECRET) && BackupRepositories.using(state, name) != null) {
       throw denials.of(
           "the secret %s opens a repository, so only an admin may use it".formatted(name));
     }

@@ -7,9 +7,9 @@ import dev.skein.manager.capacity.pack.ReservationPacking;
 import dev.skein.manager.capacity.rearrange.MovableTasks;
 import dev.skein.manager.capacity.rearrange.Rearrangements;
 import dev.skein.manager.capacity.rearrange.RebalancePlan;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.proto.v1.Change;
@@ -41,8 +41,8 @@ public final class RearrangeAdmission {
   public record Rearrange(RearrangeRequest request, String id, Instant now)
       implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
-      var cluster = Lookup.cluster(state);
+    public AdmissionResult decide(ClusterState state) throws Rejection {
+      var cluster = ObjectLookup.cluster(state);
       if (request.getStop()) {
         return stopped(cluster, now);
       }
@@ -63,8 +63,8 @@ public final class RearrangeAdmission {
   public record ByUsage(Consolidation plan, int maxMoves, String id, Instant now)
       implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
-      requireReady(Lookup.cluster(state), maxMoves);
+    public AdmissionResult decide(ClusterState state) throws Rejection {
+      requireReady(ObjectLookup.cluster(state), maxMoves);
       var moves = plan.getMovesList().stream().map(PlannedMove::getMove).toList();
       var later =
           moves.stream()
@@ -102,7 +102,7 @@ public final class RearrangeAdmission {
     }
   }
 
-  private static Admitted begin(ClusterState state, Rearrangement begun) throws Rejection {
+  private static AdmissionResult begin(ClusterState state, Rearrangement begun) throws Rejection {
     var changes = new ArrayList<Change>();
     for (var nodeId : begun.getEmptiedNodeIdsList()) {
       var node = state.node(nodeId);
@@ -114,12 +114,12 @@ public final class RearrangeAdmission {
         changes.add(ChangeSets.update(paused.build()));
       }
     }
-    var cluster = Lookup.cluster(state);
+    var cluster = ObjectLookup.cluster(state);
     changes.add(ChangeSets.update(cluster.toBuilder().setRearrangement(begun).build()));
-    return new Admitted(cluster.getId(), changes, List.of());
+    return new AdmissionResult(cluster.getId(), changes, List.of());
   }
 
-  private static Admitted stopped(Cluster cluster, Instant now) throws Rejection {
+  private static AdmissionResult stopped(Cluster cluster, Instant now) throws Rejection {
     if (!Rearrangements.isMoving(cluster)) {
       throw precondition("no replicas are being moved: there is nothing to stop");
     }
@@ -129,7 +129,7 @@ public final class RearrangeAdmission {
             RearrangementState.REARRANGEMENT_STATE_STOPPED,
             "stopped by a user",
             now);
-    return Admitted.of(
+    return AdmissionResult.of(
         cluster.getId(), ChangeSets.update(cluster.toBuilder().setRearrangement(stopped).build()));
   }
 
@@ -145,7 +145,7 @@ public final class RearrangeAdmission {
     }
     var ref = request.getServiceRef();
     if (purpose != RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE) {
-      var service = ref.isEmpty() ? null : Lookup.service(state, ref);
+      var service = ref.isEmpty() ? null : ObjectLookup.service(state, ref);
       return Rearrangements.rebalance(state, service, request.getMoveVolumes());
     }
     if (!ref.isEmpty()) {

@@ -2,7 +2,7 @@ package dev.skein.manager.capacity.pack;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.MeasuredDemand;
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -75,7 +75,7 @@ final class Bin {
 
   /// Whether the node's tasks stay unless the plan moves them.
   boolean isUp() {
-    return isReady() && !Requirements.isDrained(node);
+    return isReady() && !NodeRequirements.isDrained(node);
   }
 
   boolean isPaused() {

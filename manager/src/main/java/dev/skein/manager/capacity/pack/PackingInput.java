@@ -2,13 +2,13 @@ package dev.skein.manager.capacity.pack;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.MeasuredDemand;
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -119,7 +119,7 @@ final class PackingInput {
       replicas.put(task.getId(), item);
       running.add(task.getSlot());
     }
-    var asked = Requirements.of(service);
+    var asked = NodeRequirements.of(service);
     var homes = asked.homes(state, service.getId());
     homes.forEach(
         (slot, home) -> {
@@ -292,8 +292,7 @@ final class PackingInput {
     if (VolumeJobs.of(state, group.nodeId(), group.volumes()) != null) {
       item.obstacle = item.name + " is being moved, backed up or restored";
     }
-    var lack =
-        item.isLive ? null : VolumeTargets.lack(bin.node, VolumeJobType.VOLUME_JOB_TYPE_MOVE);
+    var lack = item.isLive ? null : MoveTargets.lack(bin.node, VolumeJobType.VOLUME_JOB_TYPE_MOVE);
     if (item.obstacle == null && lack != null) {
       item.obstacle = item.name + " can't leave the node: " + lack;
     }

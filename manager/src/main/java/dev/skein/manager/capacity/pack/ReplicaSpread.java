@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// is a list of values of the labels of the service's placement preferences, outermost first.
 final class ReplicaSpread {
   private final List<String> labels;
-  private final ReplicaCounts nodes = new ReplicaCounts();
+  private final ReplicaSpreadRule nodes = new ReplicaSpreadRule();
   private final Map<List<String>, Integer> zones = new HashMap<>();
 
   ReplicaSpread(List<String> labels) {

@@ -2,7 +2,7 @@ package dev.skein.manager.capacity.pack;
 
 import dev.skein.manager.capacity.rearrange.MovableTasks;
 import dev.skein.manager.capacity.rearrange.RebalancePlan;
-import dev.skein.manager.capacity.rearrange.TiedReplicas;
+import dev.skein.manager.capacity.rearrange.VolumeBoundReplicas;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
@@ -11,7 +11,7 @@ import dev.skein.proto.v1.RearrangeResponse;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -29,18 +29,18 @@ public final class ReservationPacking extends BinPacking {
   /// Sites and items have no measured load: the board knows whether reservations fit.
   private final LoadProfile unmeasured = new LoadProfile(0);
 
-  private final TiedReplicas tied;
+  private final VolumeBoundReplicas tied;
   private final RearrangeResponse.Builder plan = RearrangeResponse.newBuilder();
 
   /// By node: the sum of its tasks' shares.
   private final Map<String, Double> load = new HashMap<>();
 
   /// By service.
-  private final Map<String, ReplicaCounts> replicas = new HashMap<>();
+  private final Map<String, ReplicaSpreadRule> replicas = new HashMap<>();
 
   private ReservationPacking(ClusterState state, boolean moveVolumes) {
     super(state, new ArrayList<>());
-    this.tied = new TiedReplicas(state, moveVolumes);
+    this.tied = new VolumeBoundReplicas(state, moveVolumes);
     MovableTasks.usableNodes(state).forEach(node -> bins.add(site(node)));
     bins.sort(Comparator.comparing(Bin::id).reversed());
     state.tasks().values().stream()
@@ -105,7 +105,7 @@ public final class ReservationPacking extends BinPacking {
     if (!MovableTasks.isMovable(task, state)) {
       return name(task) + " does not run, or is being replaced";
     }
-    var reserved = Revisions.reservations(state, task);
+    var reserved = SpecRevisions.reservations(state, task);
     return reserved.getNanoCpus() == 0 && reserved.getMemoryBytes() == 0
         ? name(task) + " reserves neither CPU nor memory"
         : null;
@@ -169,8 +169,8 @@ public final class ReservationPacking extends BinPacking {
     }
   }
 
-  private ReplicaCounts replicas(Task task) {
-    return replicas.computeIfAbsent(task.getServiceId(), _ -> new ReplicaCounts());
+  private ReplicaSpreadRule replicas(Task task) {
+    return replicas.computeIfAbsent(task.getServiceId(), _ -> new ReplicaSpreadRule());
   }
 
   private double load(Bin bin) {
@@ -180,7 +180,7 @@ public final class ReservationPacking extends BinPacking {
   /// The share of the node's CPU or memory that the task reserves, whichever is larger.
   private double share(Task task, Node node) {
     var has = node.getDescription().getResources();
-    var reserved = Revisions.reservations(state, task);
+    var reserved = SpecRevisions.reservations(state, task);
     return Math.max(
         (double) reserved.getNanoCpus() / Math.max(1, has.getNanoCpus()),
         (double) reserved.getMemoryBytes() / Math.max(1, has.getMemoryBytes()));

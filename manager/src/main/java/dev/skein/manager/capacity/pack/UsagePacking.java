@@ -4,7 +4,7 @@ import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.schedule.NodeFilter;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJobType;
@@ -27,7 +27,7 @@ final class UsagePacking extends BinPacking {
   private static final String RESERVED = "too much is reserved";
   private static final String DISK = "too little disk space is free";
 
-  private final VolumeTargets targets;
+  private final MoveTargets targets;
   private final MeasuredDemand demand;
   private final Map<String, ReplicaSpread> spreads = new HashMap<>();
   private final Comparator<PlacementUnit> largestFirst;
@@ -37,7 +37,7 @@ final class UsagePacking extends BinPacking {
   /// @param bins with the items that run on them
   UsagePacking(ClusterState state, MeasuredDemand demand, List<Bin> bins) {
     super(state, bins);
-    this.targets = new VolumeTargets(state);
+    this.targets = new MoveTargets(state);
     this.demand = demand;
     this.losses = new ArrayList<>(bins);
     var cpus = bins.stream().mapToDouble(bin -> bin.cpus).sum();
@@ -133,7 +133,7 @@ final class UsagePacking extends BinPacking {
     // Replicas that don't run have constraints too. Asking about them takes long.
     return VolumeGroup.replicas(group.claims()).size() > group.tasks().size()
         ? targets.refusal(group, to.node, type)
-        : VolumeTargets.lack(to.node, type);
+        : MoveTargets.lack(to.node, type);
   }
 
   private @Nullable String objection(PlacementUnit item, Bin to) {

@@ -29,7 +29,7 @@ public final class MovableTasks {
   private MovableTasks() {}
 
   /// Whether the service's replicas may be moved at all. Tasks of global services belong to their
-  /// nodes. For replicas with volumes, ask [TiedReplicas] too.
+  /// nodes. For replicas with volumes, ask [VolumeBoundReplicas] too.
   static boolean isMovable(Service service) {
     // A move starts its task first, so a fixed address would be needed twice.
     return ServiceStates.getsTasks(service)

@@ -45,7 +45,7 @@ final class RearrangeProgress {
   private final TrialPlacement board;
   private final Plan.Builder plan;
   private final Instant now;
-  private final VolumeMoves volumes;
+  private final RearrangeVolumeJobs volumes;
   private final List<Move> toDo = new ArrayList<>();
   private final Map<String, Long> missing = new HashMap<>();
 
@@ -71,7 +71,7 @@ final class RearrangeProgress {
     this.board = board;
     this.plan = plan;
     this.now = now;
-    this.volumes = new VolumeMoves(state, rearrangement, now);
+    this.volumes = new RearrangeVolumeJobs(state, rearrangement, now);
     this.lastProgress = Times.instant(rearrangement.getStartedAt());
   }
 
@@ -230,7 +230,7 @@ final class RearrangeProgress {
     var service = state.service(move.getServiceId());
     return service == null
         || (rearrangement.getPurpose() == RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE
-            && !new ServiceSpread(state, board, new TiedReplicas(state, false), service)
+            && !new ServiceSpread(state, board, new VolumeBoundReplicas(state, false), service)
                 .isNoWorse(move.getFromNodeId(), move.getToNodeId()));
   }
 

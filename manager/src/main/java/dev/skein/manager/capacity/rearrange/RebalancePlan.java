@@ -28,12 +28,12 @@ public final class RebalancePlan {
 
   private final ClusterState state;
   private final TrialPlacement board;
-  private final TiedReplicas tied;
+  private final VolumeBoundReplicas tied;
   private final List<Move> moves = new ArrayList<>();
   private final List<ServiceSpread> spreads = new ArrayList<>();
 
   private RebalancePlan(ClusterState state, boolean moveVolumes) {
-    this.tied = new TiedReplicas(state, moveVolumes);
+    this.tied = new VolumeBoundReplicas(state, moveVolumes);
     this.state = state;
     this.board = new TrialPlacement(state);
   }

@@ -21,13 +21,14 @@ import org.jspecify.annotations.Nullable;
 final class ServiceSpread {
   private final ClusterState state;
   private final TrialPlacement board;
-  private final TiedReplicas tied;
+  private final VolumeBoundReplicas tied;
   private final String serviceId;
   // Each node's label values followed by its id, by node id.
   private final Map<String, List<String>> paths = new TreeMap<>();
   private final Map<String, ArrayDeque<Task>> movable = new HashMap<>();
 
-  ServiceSpread(ClusterState state, TrialPlacement board, TiedReplicas tied, Service service) {
+  ServiceSpread(
+      ClusterState state, TrialPlacement board, VolumeBoundReplicas tied, Service service) {
     this.tied = tied;
     this.state = state;
     this.board = board;

@@ -3,11 +3,11 @@ package dev.skein.manager.capacity.report;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
-import dev.skein.manager.capacity.pack.UsagePlan;
-import dev.skein.manager.capacity.usage.DemandReader;
+import dev.skein.manager.capacity.pack.UsageConsolidation;
+import dev.skein.manager.capacity.usage.DemandProfileReader;
 import dev.skein.manager.capacity.usage.UsageStore;
 import dev.skein.manager.capacity.usage.UsageSummary;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.session.VolumeQueries;
@@ -93,12 +93,12 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
           var history = filled(query);
           var named = new HashSet<Service>();
           for (var ref : query.getServicesList()) {
-            named.add(Lookup.service(state, ref));
+            named.add(ObjectLookup.service(state, ref));
           }
           var minHistory = Times.duration(history.getMinHistory());
           return computed(
               () ->
-                  new ReportBuilder(state, measure(state, history), minHistory)
+                  new CapacityReportBuilder(state, measure(state, history), minHistory)
                       .of(named.isEmpty() ? state.services().values() : named));
         });
   }
@@ -144,13 +144,13 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
     }
     var asked = query.toBuilder().setHistory(filled(query.getHistory())).clearWithout();
     for (var ref : query.getWithoutList()) {
-      asked.addWithout(Lookup.node(state, ref).getId());
+      asked.addWithout(ObjectLookup.node(state, ref).getId());
     }
     var inventories = inventories(state);
     return computed(
         () -> {
           var demand = measure(state, asked.getHistory()).demand();
-          return UsagePlan.of(state, demand, inventories, asked.build()).toBuilder()
+          return UsageConsolidation.of(state, demand, inventories, asked.build()).toBuilder()
               .addAllWarnings(demand.warnings())
               .build();
         });
@@ -183,19 +183,20 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
   }
 
   private static CapacityQuery filled(CapacityQuery query) throws Rejection {
-    var range = query.hasRange() ? Times.duration(query.getRange()) : DemandReader.RANGE_MAX;
+    var range = query.hasRange() ? Times.duration(query.getRange()) : DemandProfileReader.RANGE_MAX;
     var least = query.hasMinHistory() ? Times.duration(query.getMinHistory()) : MIN_HISTORY;
-    if (range.toMinutes() < 1 || range.compareTo(DemandReader.RANGE_MAX) > 0) {
+    if (range.toMinutes() < 1 || range.compareTo(DemandProfileReader.RANGE_MAX) > 0) {
       throw Rejection.invalid("the range must be from 1m to 35d");
     }
-    if (least.isNegative() || least.compareTo(DemandReader.RANGE_MAX) > 0) {
+    if (least.isNegative() || least.compareTo(DemandProfileReader.RANGE_MAX) > 0) {
       throw Rejection.invalid("min-history must be from 0s to 35d");
     }
     return query.toBuilder().setRange(Times.proto(range)).setMinHistory(Times.proto(least)).build();
   }
 
   private UsageSummary measure(ClusterState state, CapacityQuery query) {
-    return new DemandReader(usage, Times.duration(query.getRange()), clock.instant()).read(state);
+    return new DemandProfileReader(usage, Times.duration(query.getRange()), clock.instant())
+        .read(state);
   }
 
   /// Runs the work when its turn comes, or skips it if the caller has gone meanwhile.

@@ -2,7 +2,7 @@ package dev.skein.manager.capacity.report;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.HostPort;
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
@@ -12,7 +12,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -39,7 +39,7 @@ final class FreeResources {
       add(free, node.getId(), node.getDescription().getResources(), 1);
       state.tasksOfNode(node.getId()).stream()
           .filter(TaskStates::isPlaced)
-          .forEach(task -> add(free, node.getId(), Revisions.reservations(state, task), -1));
+          .forEach(task -> add(free, node.getId(), SpecRevisions.reservations(state, task), -1));
     }
   }
 
@@ -48,7 +48,7 @@ final class FreeResources {
   /// @return why the reservations don't fit; empty if they do
   String take(Service service, List<Task> replicas, Resources wanted) {
     var spec = service.getSpec();
-    var asked = Requirements.of(service);
+    var asked = NodeRequirements.of(service);
     var isTied = VolumeLocator.binds(state, service) || !Defaults.isReplicated(spec);
     // The service's other replicas may keep such a replica off all other nodes.
     var stays =
@@ -58,7 +58,7 @@ final class FreeResources {
     var after = new HashMap<>(free);
     for (var task : replicas) {
       var home = state.node(task.getNodeId());
-      add(after, task.getNodeId(), Revisions.reservations(state, task), overlaps ? 0 : 1);
+      add(after, task.getNodeId(), SpecRevisions.reservations(state, task), overlaps ? 0 : 1);
       var others = stays ? Stream.<Node>empty() : state.nodes().values().stream();
       var to =
           Stream.concat(Stream.ofNullable(home), others)
@@ -71,7 +71,7 @@ final class FreeResources {
             : "the nodes have no room for all its replicas with these reservations";
       }
       add(after, to.get().getId(), wanted, -1);
-      add(after, task.getNodeId(), Revisions.reservations(state, task), overlaps ? 1 : 0);
+      add(after, task.getNodeId(), SpecRevisions.reservations(state, task), overlaps ? 1 : 0);
     }
     free = after;
     return "";

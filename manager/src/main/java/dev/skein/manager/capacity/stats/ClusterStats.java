@@ -3,7 +3,7 @@ package dev.skein.manager.capacity.stats;
 import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.session.dispatch.MeasurementListener;
 import dev.skein.proto.v1.NodeStats;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -51,7 +51,7 @@ public final class ClusterStats implements MeasurementListener, LeaderRoutine {
   @Override
   public void measured(String nodeId, NodeStats stats, Instant now) {
     nodes.put(nodeId, new Sample(stats, now));
-    if (nodes.size() > Limits.NODES) {
+    if (nodes.size() > StateLimits.NODES) {
       forgetOld(now);
     }
   }
@@ -59,7 +59,7 @@ public final class ClusterStats implements MeasurementListener, LeaderRoutine {
   @Override
   public void wanted(List<String> serviceIds) {
     for (var id : serviceIds) {
-      if (wanted.size() < Limits.SERVICES) {
+      if (wanted.size() < StateLimits.SERVICES) {
         wanted.add(id);
       }
     }

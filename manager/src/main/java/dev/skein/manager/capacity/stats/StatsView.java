@@ -15,7 +15,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSample;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -130,7 +130,7 @@ public final class StatsView {
   }
 
   private static Resources capacity(Service service, Task task, Node node) {
-    var limits = Revisions.template(service, task.getSpecVersion()).getResources().getLimits();
+    var limits = SpecRevisions.template(service, task.getSpecVersion()).getResources().getLimits();
     var capacity = node.getDescription().getResources().toBuilder();
     if (limits.getNanoCpus() > 0) {
       capacity.setNanoCpus(limits.getNanoCpus());

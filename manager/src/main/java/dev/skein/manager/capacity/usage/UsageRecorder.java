@@ -69,7 +69,7 @@ final class UsageRecorder {
       var parts = tier.step / RetentionTier.FINE.step;
       former = Math.max(former, Math.ceilDiv(store.rank(tier, tier.stepAt(step)), parts));
     }
-    store.put(StepRecord.encode(RetentionTier.FINE, step, former + 1, rows(means)));
+    store.put(UsageRecord.encode(RetentionTier.FINE, step, former + 1, rows(means)));
     means.clear();
   }
 
@@ -101,7 +101,7 @@ final class UsageRecorder {
       store.read(finer, part, record -> record.rows(live).forEach(row -> add(byKey, row)));
       ranks += store.rank(finer, part);
     }
-    store.put(StepRecord.encode(tier, start, ranks, rows(byKey)));
+    store.put(UsageRecord.encode(tier, start, ranks, rows(byKey)));
   }
 
   static void add(Map<Long, UsageRow.Mean> byKey, UsageRow row) {

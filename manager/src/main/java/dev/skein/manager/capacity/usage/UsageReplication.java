@@ -15,7 +15,7 @@ record UsageReplication(UsageStore store) {
   private record Step(RetentionTier tier, long start) {}
 
   UsageInventory inventory(long now) {
-    var inventory = UsageInventory.newBuilder().setFormat(StepRecord.FORMAT);
+    var inventory = UsageInventory.newBuilder().setFormat(UsageRecord.FORMAT);
     for (var tier : RetentionTier.ALL) {
       var ranks = inventory.addTiersBuilder().setStart(tier.oldestStep(now));
       for (var start = ranks.getStart(); start + tier.step <= now; start += tier.step) {
@@ -27,7 +27,7 @@ record UsageReplication(UsageStore store) {
 
   UsageCopies answer(UsageInventory theirs) {
     var answer = UsageCopies.newBuilder();
-    if (theirs.getFormat() != StepRecord.FORMAT
+    if (theirs.getFormat() != UsageRecord.FORMAT
         || theirs.getTiersCount() != RetentionTier.ALL.size()) {
       return answer.build();
     }
@@ -43,7 +43,7 @@ record UsageReplication(UsageStore store) {
     }
     // A coarse step comes before its parts, so that a new leader does not compute it from a few.
     lacking.sort(Comparator.comparingLong(step -> -(step.start + step.tier.step)));
-    Consumer<StepRecord> add = record -> answer.addRecords(ByteString.copyFrom(record.bytes()));
+    Consumer<UsageRecord> add = record -> answer.addRecords(ByteString.copyFrom(record.bytes()));
     var size = 0;
     for (var step : lacking) {
       if (size >= ANSWER_BYTES) {

@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.usage;
 
 import dev.skein.manager.access.read.ReadScope;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.stack.state.Stacks;
@@ -71,10 +71,10 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
   private static List<String> ids(UsageQuery query, ReadScope scope) throws Rejection {
     var state = scope.state();
     return switch (query.getOfCase()) {
-      case SERVICE -> List.of(Lookup.service(scope, query.getService()).getId());
+      case SERVICE -> List.of(ObjectLookup.service(scope, query.getService()).getId());
       case STACK -> servicesOf(query.getStack(), scope);
-      case NODE -> List.of(Lookup.node(state, query.getNode()).getId());
-      case OF_NOT_SET -> List.of(Lookup.cluster(state).getId());
+      case NODE -> List.of(ObjectLookup.node(state, query.getNode()).getId());
+      case OF_NOT_SET -> List.of(ObjectLookup.cluster(state).getId());
     };
   }
 

@@ -64,7 +64,7 @@ public final class UsageStore implements AutoCloseable {
   }
 
   /// Lends the step's record to `reader`, and returns whether an undamaged record exists.
-  synchronized boolean read(RetentionTier tier, long start, Consumer<StepRecord> reader) {
+  synchronized boolean read(RetentionTier tier, long start, Consumer<UsageRecord> reader) {
     var record = rank(tier, start) == 0 ? null : load(new Slot(tier, tier.slot(start)));
     if (record == null || record.start() != start) {
       return false;
@@ -73,16 +73,16 @@ public final class UsageStore implements AutoCloseable {
     return true;
   }
 
-  private @Nullable StepRecord load(Slot slot) {
+  private @Nullable UsageRecord load(Slot slot) {
     index.put(slot, NOTHING);
     var file = path(slot).toFile();
-    var length = (int) Math.min(file.length(), StepRecord.BYTES_MAX + 1);
+    var length = (int) Math.min(file.length(), UsageRecord.BYTES_MAX + 1);
     if (length == 0) {
       return null;
     }
     buffer = buffer.length < length ? new byte[length] : buffer;
     try (var in = new FileInputStream(file)) {
-      var record = StepRecord.parse(buffer, in.readNBytes(buffer, 0, length));
+      var record = UsageRecord.parse(buffer, in.readNBytes(buffer, 0, length));
       if (record.tier() != slot.tier) {
         throw new IOException("it has steps of another length");
       }
@@ -98,7 +98,7 @@ public final class UsageStore implements AutoCloseable {
   /// did. If storing fails, [#trouble] says why.
   synchronized boolean put(byte[] bytes) {
     try {
-      var record = StepRecord.parse(bytes, bytes.length);
+      var record = UsageRecord.parse(bytes, bytes.length);
       if (closed || record.rank() <= rank(record.tier(), record.start())) {
         return false;
       }

@@ -3,7 +3,7 @@ package dev.skein.manager.image.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.image.state.ImageReferences;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ImageName;
@@ -40,7 +40,7 @@ public final class ImageAdmission {
   /// @param nodeId the node that has its blobs
   public record Commit(Image asked, String nodeId, Instant now) implements Mutation.ForDeployers {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       var before = state.objects(Kinds.IMAGE).get(asked.getId());
       var image = before == null ? fresh(state) : before.toBuilder().clearUnusedSince();
       var tags = new LinkedHashSet<>(image.getTagsList());
@@ -66,7 +66,7 @@ public final class ImageAdmission {
       } else if (!before.equals(image.build())) {
         changes.add(ChangeSets.update(Kinds.IMAGE, image.build()));
       }
-      return new Admitted(asked.getId(), changes, List.of());
+      return new AdmissionResult(asked.getId(), changes, List.of());
     }
 
     private Image.Builder fresh(ClusterState state) throws Rejection {
@@ -129,7 +129,7 @@ public final class ImageAdmission {
   /// loses its tags, even by force: its tasks could not start again without it.
   public record Remove(ImageRef request) implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       var ref = request.getRef();
       var image = StoredImages.find(state, ref);
       if (image == null) {
@@ -139,7 +139,7 @@ public final class ImageAdmission {
       var tag = ImageName.parse(ref).toString();
       if (image.getTagsCount() > 1 && image.getTagsList().contains(tag)) {
         requireUnused(users.of(tag));
-        return Admitted.of(image.getId(), untagged(image, List.of(tag)));
+        return AdmissionResult.of(image.getId(), untagged(image, List.of(tag)));
       }
       requireUnused(users.of(image));
       if (image.getTagsCount() > 1 && !request.getForce()) {
@@ -149,7 +149,7 @@ public final class ImageAdmission {
       if (user != null && image.getTagsCount() == 0) {
         throw conflict("(cannot be forced): " + user + " names it");
       }
-      return Admitted.of(
+      return AdmissionResult.of(
           image.getId(), user == null ? removal(image) : untagged(image, image.getTagsList()));
     }
 
@@ -167,7 +167,7 @@ public final class ImageAdmission {
   /// Removes those of the images that are unreferenced.
   public record Prune(List<String> digests) implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) {
+    public AdmissionResult decide(ClusterState state) {
       var users = new ImageReferences(state);
       var changes =
           digests.stream()
@@ -175,7 +175,7 @@ public final class ImageAdmission {
               .flatMap(digest -> Stream.ofNullable(state.objects(Kinds.IMAGE).get(digest)))
               .filter(image -> users.of(image) == null)
               .map(ImageAdmission::removal);
-      return new Admitted("", changes.toList(), List.of());
+      return new AdmissionResult("", changes.toList(), List.of());
     }
   }
 
@@ -193,14 +193,14 @@ public final class ImageAdmission {
     }
 
     @Override
-    public Admitted decide(ClusterState state) {
+    public AdmissionResult decide(ClusterState state) {
       var image = state.objects(Kinds.IMAGE).get(report.getDigest());
       if (image == null || !isNews(state, image)) {
-        return new Admitted(report.getDigest(), List.of(), List.of());
+        return new AdmissionResult(report.getDigest(), List.of(), List.of());
       }
       var changed = image.toBuilder();
       setHolder(changed, nodeId, report.getError(), now);
-      return Admitted.of(image.getId(), ChangeSets.update(Kinds.IMAGE, changed.build()));
+      return AdmissionResult.of(image.getId(), ChangeSets.update(Kinds.IMAGE, changed.build()));
     }
 
     private boolean isNews(ClusterState state, Image image) {

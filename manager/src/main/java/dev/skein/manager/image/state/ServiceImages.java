@@ -16,7 +16,7 @@ import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -66,7 +66,7 @@ public final class ServiceImages {
     if (service == null) {
       return Optional.empty();
     }
-    return Optional.ofNullable(Revisions.find(service, task.getSpecVersion()))
+    return Optional.ofNullable(SpecRevisions.find(service, task.getSpecVersion()))
         .flatMap(revision -> image(revision.getTask()))
         .map(image -> service.getRegistryAuthsMap().get(image.host()));
   }

@@ -17,9 +17,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/// The RPCs of a [TransferDirectory]. Only the leader answers them.
+/// The RPCs of a [BlobLocator]. Only the leader answers them.
 public final class TransferService extends TransfersGrpc.TransfersImplBase {
-  private final TransferDirectory directory = new TransferDirectory();
+  private final BlobLocator directory = new BlobLocator();
   private final Supplier<ClusterState> state;
   private final BooleanSupplier leads;
 
@@ -50,7 +50,7 @@ public final class TransferService extends TransfersGrpc.TransfersImplBase {
 
   @Override
   public void allow(AllowRequest request, StreamObserver<BlobDigests> out) {
-    answer(out, _ -> TransferDirectory.allow(state.get(), request));
+    answer(out, _ -> BlobLocator.allow(state.get(), request));
   }
 
   private <R> void answer(StreamObserver<R> out, Function<String, R> byCaller) {

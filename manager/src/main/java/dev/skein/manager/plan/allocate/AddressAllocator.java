@@ -6,9 +6,9 @@ import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.TaskSpec;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.UniqueClaims;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -75,7 +75,7 @@ final class AddressAllocator {
     for (var attachment : attachments) {
       attachment
           .getAddressesList()
-          .forEach(each -> given.add(Claims.in(attachment.getNetworkId(), each)));
+          .forEach(each -> given.add(UniqueClaims.in(attachment.getNetworkId(), each)));
     }
     return attachments;
   }
@@ -90,7 +90,7 @@ final class AddressAllocator {
               ? FixedAddresses.in(network.getSubnetsList(), asked)
               : null;
       if (address != null) {
-        var claim = Claims.in(network.getId(), address);
+        var claim = UniqueClaims.in(network.getId(), address);
         if (isTaken(claim)) {
           throw new Unavailable(
               "its fixed address %s in network %s is still in use by %s"
@@ -124,7 +124,8 @@ final class AddressAllocator {
       count =
           family.stream()
               .flatMap(subnet -> IntStream.range(0, subnet.size()).mapToObj(subnet::address))
-              .filter(address -> address != null && isFree(Claims.in(network.getId(), address)))
+              .filter(
+                  address -> address != null && isFree(UniqueClaims.in(network.getId(), address)))
               .limit(count)
               .count();
     }
@@ -150,7 +151,7 @@ final class AddressAllocator {
     for (var step = 0; step < subnet.size(); step++) {
       var offset = (start + step) % subnet.size();
       var address = subnet.address(offset);
-      if (address != null && isFree(Claims.in(network.getId(), address))) {
+      if (address != null && isFree(UniqueClaims.in(network.getId(), address))) {
         cursors.put(range, offset + 1);
         return address;
       }

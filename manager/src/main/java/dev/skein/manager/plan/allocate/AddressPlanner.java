@@ -23,7 +23,7 @@ import dev.skein.proto.v1.VirtualIp;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.PersistentMap;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -86,7 +86,7 @@ public final class AddressPlanner implements Planner {
     for (var slot : dirty.slots()) {
       var id = slot.serviceId();
       if (!ids.contains(id)
-          && (starved.contains(id) || AllocatePlanner.hasNewTask(histories.of(slot)))) {
+          && (starved.contains(id) || PortPlanner.hasNewTask(histories.of(slot)))) {
         ids.add(id);
       }
     }
@@ -169,7 +169,7 @@ public final class AddressPlanner implements Planner {
             return;
           }
           try {
-            attach(task, Revisions.template(service, task.getSpecVersion()));
+            attach(task, SpecRevisions.template(service, task.getSpecVersion()));
           } catch (AddressAllocator.Unavailable unavailable) {
             reasons.put(task.getSpecVersion(), unavailable.reason());
           }

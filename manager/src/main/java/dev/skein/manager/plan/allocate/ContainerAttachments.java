@@ -7,8 +7,8 @@ import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
+import dev.skein.state.UniqueClaims;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -63,7 +63,7 @@ final class ContainerAttachments {
     try {
       var network = network(request);
       var id = network.getId();
-      var claim = Claims.in(id, request.getContainerId());
+      var claim = UniqueClaims.in(id, request.getContainerId());
       if (!addresses.isFree(claim)) {
         throw new AddressAllocator.Unavailable(
             "the container is already in network " + request.getTarget());

@@ -47,7 +47,7 @@ public final class ControlCore {
   private ClusterState state;
   private DirtyKeys dirty;
   private final SlotBacklog backlog = new SlotBacklog();
-  private final SizeGuard sizes = new SizeGuard();
+  private final ObjectSizeGuard sizes = new ObjectSizeGuard();
   // The latest time written by an earlier leader; null once [#time] has used it.
   private @Nullable Instant newest;
   private Duration ahead = Duration.ZERO;

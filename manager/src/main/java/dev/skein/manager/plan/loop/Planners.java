@@ -5,12 +5,12 @@ import dev.skein.manager.image.plan.ImagePlanner;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.allocate.AddressPlanner;
-import dev.skein.manager.plan.allocate.AllocatePlanner;
-import dev.skein.manager.plan.cluster.FeaturePlanner;
-import dev.skein.manager.plan.cluster.RotationPlanner;
+import dev.skein.manager.plan.allocate.PortPlanner;
+import dev.skein.manager.plan.cluster.CaRotationPlanner;
+import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.plan.reap.ReapPlanner;
-import dev.skein.manager.plan.reap.VersionPlanner;
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.reap.SecretVersionReaper;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.service.reconcile.CronJobPlanner;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
@@ -19,12 +19,12 @@ import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.restart.SharedNamespacePlanner;
 import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.stack.StackPlanner;
-import dev.skein.manager.volume.plan.BackupPlanner;
-import dev.skein.manager.volume.plan.ClaimPlanner;
-import dev.skein.manager.volume.plan.DrainPlanner;
+import dev.skein.manager.volume.plan.DrainMovePlanner;
+import dev.skein.manager.volume.plan.VolumeBackupPlanner;
+import dev.skein.manager.volume.plan.VolumeClaimPlanner;
 import dev.skein.manager.volume.plan.VolumeJobPlanner;
 import dev.skein.manager.volume.plan.VolumeJobReaper;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.state.IdSource;
 import java.util.List;
 
@@ -38,27 +38,28 @@ public final class Planners {
   public static List<Planner> create(IdSource ids) {
     var tasks = new TaskFactory(ids);
     var claims =
-        new ClaimPlanner((service, node) -> Requirements.of(service).constraintsHold(node));
+        new VolumeClaimPlanner(
+            (service, node) -> NodeRequirements.of(service).constraintsHold(node));
     return List.of(
-        new FeaturePlanner(Features.PROGRAM),
+        new FeatureLevelPlanner(FeatureLevels.PROGRAM),
         new VolumeJobPlanner(tasks, claims),
         claims,
         new VolumeJobReaper(),
-        new RotationPlanner(),
-        new AllocatePlanner(),
+        new CaRotationPlanner(),
+        new PortPlanner(),
         new AddressPlanner(),
         new CronJobPlanner(),
         new ReconcilePlanner(tasks),
         new RearrangePlanner(tasks, ids),
         new RestartPlanner(tasks),
-        new DrainPlanner(ids),
+        new DrainMovePlanner(ids),
         new EvictPlanner(tasks),
         new UpdatePlanner(tasks),
         new SharedNamespacePlanner(tasks),
         new SchedulePlanner(),
-        new BackupPlanner(ids),
+        new VolumeBackupPlanner(ids),
         new ReapPlanner(),
-        new VersionPlanner(),
+        new SecretVersionReaper(),
         new ImagePlanner(),
         new StackPlanner(ids));
   }

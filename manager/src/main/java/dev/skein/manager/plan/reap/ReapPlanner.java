@@ -17,7 +17,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -93,7 +93,7 @@ public final class ReapPlanner implements Planner {
       var cluster = state.cluster();
       var asked = cluster == null ? Defaults.TASK_HISTORY : Defaults.taskHistory(cluster);
       // Once the cluster is half full, history must not take the place of tasks that are to run.
-      this.history = state.tasks().size() > Limits.TASKS / 2 ? 1 : asked;
+      this.history = state.tasks().size() > StateLimits.TASKS / 2 ? 1 : asked;
     }
 
     /// Removes an ephemeral node that was down for long enough, which orphans its tasks too.

@@ -10,7 +10,7 @@ import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -34,11 +34,11 @@ final class ClusterOccupancy {
               : a.getId().compareTo(b.getId());
 
   private ClusterState state = ClusterState.empty();
-  private final Map<String, NodeUse> nodes = new HashMap<>();
+  private final Map<String, NodeReservations> nodes = new HashMap<>();
   // The tasks that are to run, by service and node.
   private final Map<String, Map<String, Integer>> copies = new HashMap<>();
-  private final SortedMap<NodeUse.Group, SortedSet<Task>> waiting = new TreeMap<>();
-  private final Map<NodeUse.Group, Requirements> requirements = new HashMap<>();
+  private final SortedMap<NodeReservations.Group, SortedSet<Task>> waiting = new TreeMap<>();
+  private final Map<NodeReservations.Group, NodeRequirements> requirements = new HashMap<>();
   // The tasks that are accounted as they were placed, not as they are in the state, by id.
   private final Map<String, Task> planned = new HashMap<>();
   // The migrating VMs, as they are accounted on their target nodes.
@@ -76,8 +76,8 @@ final class ClusterOccupancy {
       }
       for (var revision : service.getRevisionsList()) {
         requirements.computeIfPresent(
-            new NodeUse.Group(id, revision.getVersion()),
-            (group, earlier) -> Requirements.of(revision(group, next), next));
+            new NodeReservations.Group(id, revision.getVersion()),
+            (group, earlier) -> NodeRequirements.of(revision(group, next), next));
       }
     }
     state = next;
@@ -132,26 +132,26 @@ final class ClusterOccupancy {
   }
 
   /// The groups with tasks that wait for a node.
-  Set<NodeUse.Group> waiting() {
+  Set<NodeReservations.Group> waiting() {
     return waiting.keySet();
   }
 
   /// The waiting groups of one service.
-  Set<NodeUse.Group> waitingOf(String serviceId) {
+  Set<NodeReservations.Group> waitingOf(String serviceId) {
     return waiting
         .subMap(
-            new NodeUse.Group(serviceId, Long.MIN_VALUE),
-            new NodeUse.Group(serviceId, Long.MAX_VALUE))
+            new NodeReservations.Group(serviceId, Long.MIN_VALUE),
+            new NodeReservations.Group(serviceId, Long.MAX_VALUE))
         .keySet();
   }
 
   /// The tasks of a group that wait for a node, by slot.
-  Stream<Task> tasks(NodeUse.Group group) {
+  Stream<Task> tasks(NodeReservations.Group group) {
     return waiting.getOrDefault(group, Collections.emptySortedSet()).stream();
   }
 
-  NodeUse of(String nodeId) {
-    return nodes.computeIfAbsent(nodeId, id -> new NodeUse());
+  NodeReservations of(String nodeId) {
+    return nodes.computeIfAbsent(nodeId, id -> new NodeReservations());
   }
 
   /// The numbers of a service's tasks that are to run, by the id of their node.
@@ -164,7 +164,7 @@ final class ClusterOccupancy {
   }
 
   /// Returns why the node has no room for one more task of the group, or null if it has room.
-  @Nullable NodeFilter refusalOf(Node node, NodeUse.Group group, Requirements asked) {
+  @Nullable NodeFilter refusalOf(Node node, NodeReservations.Group group, NodeRequirements asked) {
     return of(node.getId())
         .refusalOf(node, group, asked, copiesOn(node.getId(), group.serviceId()));
   }
@@ -190,7 +190,7 @@ final class ClusterOccupancy {
   private void count(String nodeId, Task task, int sign) {
     of(nodeId).count(sign);
     var ofService = copies.computeIfAbsent(task.getServiceId(), _ -> new HashMap<>());
-    NodeUse.add(ofService, nodeId, sign);
+    NodeReservations.add(ofService, nodeId, sign);
     if (ofService.isEmpty()) {
       copies.remove(task.getServiceId());
     }
@@ -256,7 +256,7 @@ final class ClusterOccupancy {
     }
   }
 
-  private void account(NodeUse.Group group, Task task, int sign) {
+  private void account(NodeReservations.Group group, Task task, int sign) {
     if (sign > 0) {
       waiting.computeIfAbsent(group, each -> new TreeSet<>(BY_SLOT)).add(task);
       return;
@@ -267,29 +267,29 @@ final class ClusterOccupancy {
     }
   }
 
-  static NodeUse.Group group(Task task) {
-    return new NodeUse.Group(task.getServiceId(), task.getSpecVersion());
+  static NodeReservations.Group group(Task task) {
+    return new NodeReservations.Group(task.getServiceId(), task.getSpecVersion());
   }
 
   /// Returns a task's requirements, cached from first use so that the task gives back what it took.
   /// Only the placement may change, and that reserves nothing.
-  Requirements requirementsOf(Task task, ClusterState at) {
+  NodeRequirements requirementsOf(Task task, ClusterState at) {
     return requirementsOf(group(task), at);
   }
 
-  Requirements requirementsOf(NodeUse.Group group, ClusterState at) {
-    return requirements.computeIfAbsent(group, _ -> Requirements.of(revision(group, at), at));
+  NodeRequirements requirementsOf(NodeReservations.Group group, ClusterState at) {
+    return requirements.computeIfAbsent(group, _ -> NodeRequirements.of(revision(group, at), at));
   }
 
   /// The revision that applies to a group: the current one if it only changes the placement.
   /// Otherwise waiting tasks would wait for outdated constraints.
-  private static SpecRevision revision(NodeUse.Group group, ClusterState at) {
+  private static SpecRevision revision(NodeReservations.Group group, ClusterState at) {
     var service = at.service(group.serviceId());
     if (service == null) {
       return SpecRevision.getDefaultInstance();
     }
-    var current = Revisions.current(service);
-    var own = Revisions.find(service, group.specVersion());
+    var current = SpecRevisions.current(service);
+    var own = SpecRevisions.find(service, group.specVersion());
     return own == null || TaskChangeRules.isSame(own, current) ? current : own;
   }
 }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The generic resources of a node that its tasks hold. A service asks for a number of a kind, or
 /// for an item by its name; a node offers a count of the kind, or named items. Owned by its
-/// [NodeUse].
+/// [NodeReservations].
 final class GenericResourceUse {
   private final Map<String, Long> counts = new HashMap<>();
   // The number of holders of each name. During a change of state, the next holder may be added
@@ -23,7 +23,7 @@ final class GenericResourceUse {
   void account(List<GenericResource> had, int sign) {
     for (var resource : had) {
       if (resource.hasNamedResourceSpec()) {
-        NodeUse.add(names, resource.getNamedResourceSpec(), sign);
+        NodeReservations.add(names, resource.getNamedResourceSpec(), sign);
       } else {
         var discrete = resource.getDiscreteResourceSpec();
         counts.merge(

@@ -133,7 +133,7 @@ public final class NamespaceAffinity {
 
   /// The nodes that a replica's constraints and volumes allow. The service need not exist.
   public static List<Node> suitable(ClusterState state, Service service, int slot) {
-    var asked = Requirements.of(service);
+    var asked = NodeRequirements.of(service);
     var home = asked.data(state, service).homes().get(slot);
     return state.nodes().values().stream()
         .filter(asked::constraintsHold)

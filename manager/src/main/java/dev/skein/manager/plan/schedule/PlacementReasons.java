@@ -83,7 +83,7 @@ public final class PlacementReasons {
       NodeFilter refusal,
       Node node,
       Task task,
-      Requirements requirements,
+      NodeRequirements requirements,
       ClusterOccupancy occupancy) {
     return switch (refusal) {
       case NOT_READY ->
@@ -134,11 +134,11 @@ public final class PlacementReasons {
           "it has %d tasks of the service, the most that a node may have"
               .formatted(occupancy.copiesOn(node.getId(), task.getServiceId()));
       case STARTING ->
-          "it is still starting %d tasks of the service".formatted(NodeUse.STARTING_MAX);
+          "it is still starting %d tasks of the service".formatted(NodeReservations.STARTING_MAX);
     };
   }
 
-  private static String why(Node node, Requirements requirements) {
+  private static String why(Node node, NodeRequirements requirements) {
     return node.getDescription().getCapabilitiesList().stream()
         .filter(capability -> capability.getName().equals(requirements.runtime()))
         .map(capability -> ": " + capability.getReason())

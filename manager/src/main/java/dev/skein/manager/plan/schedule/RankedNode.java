@@ -12,7 +12,7 @@ final class RankedNode implements Comparable<RankedNode> {
   private static final double MILLIONTHS = 1e6;
 
   final Node node;
-  final NodeUse use;
+  final NodeReservations use;
   private final int number;
   private final long nanoCpus;
   private final long memoryBytes;
@@ -22,7 +22,7 @@ final class RankedNode implements Comparable<RankedNode> {
   private int tasks;
 
   /// @param number the node's position in the order of ids
-  RankedNode(Node node, NodeUse use, int number) {
+  RankedNode(Node node, NodeReservations use, int number) {
     this.node = node;
     this.use = use;
     this.number = number;

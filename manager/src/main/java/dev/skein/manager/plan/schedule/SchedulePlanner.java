@@ -9,8 +9,8 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
-import dev.skein.manager.volume.state.BackupStates;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
@@ -26,7 +26,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -56,9 +56,9 @@ public final class SchedulePlanner implements Planner {
 
   private final ClusterOccupancy occupancy = new ClusterOccupancy();
   // The groups that wait because of a shared volume. A change of another service may release them.
-  private final Set<NodeUse.Group> waitingSharers = new HashSet<>();
+  private final Set<NodeReservations.Group> waitingSharers = new HashSet<>();
   // The groups that join namespaces. Any change of an owner's task may release them.
-  private final Set<NodeUse.Group> waitingJoiners = new HashSet<>();
+  private final Set<NodeReservations.Group> waitingJoiners = new HashSet<>();
   private @Nullable NodeOrder order;
 
   @Override
@@ -82,13 +82,13 @@ public final class SchedulePlanner implements Planner {
 
   /// The waiting groups of changed services and slots; all groups when a node may have become
   /// suitable.
-  private SortedSet<NodeUse.Group> groups(DirtyKeys dirty) {
+  private SortedSet<NodeReservations.Group> groups(DirtyKeys dirty) {
     if (dirty.volumeJobs() || !dirty.nodes().isEmpty() || occupancy.roomMade()) {
       return new TreeSet<>(occupancy.waiting());
     }
     var services = new HashSet<>(dirty.services());
     dirty.slots().forEach(slot -> services.add(slot.serviceId()));
-    var groups = new TreeSet<NodeUse.Group>();
+    var groups = new TreeSet<NodeReservations.Group>();
     services.forEach(id -> groups.addAll(occupancy.waitingOf(id)));
     return groups;
   }
@@ -134,7 +134,7 @@ public final class SchedulePlanner implements Planner {
               .build();
     }
 
-    void place(NodeUse.Group group) {
+    void place(NodeReservations.Group group) {
       var share = shares.next();
       var service = state.service(group.serviceId());
       if (service != null && hasSurplus(service, state)) {
@@ -181,9 +181,11 @@ public final class SchedulePlanner implements Planner {
 
     /// Places tasks beside the owners of their namespaces; false if the group joins none.
     private boolean placeJoiners(
-        Service service, NodeUse.Group group, Map<Integer, VolumeLocator.Home> homes) {
+        Service service, NodeReservations.Group group, Map<Integer, VolumeLocator.Home> homes) {
       var names =
-          Revisions.template(service, group.specVersion()).getContainerSpec().getNamespaceOwners();
+          SpecRevisions.template(service, group.specVersion())
+              .getContainerSpec()
+              .getNamespaceOwners();
       if (SharedNamespaces.owners(names).isEmpty()) {
         return false;
       }
@@ -209,7 +211,7 @@ public final class SchedulePlanner implements Planner {
     ///
     /// @return the ids of the tasks that are placed, or that wait for their predecessors' room
     private Set<String> returnToVolumes(
-        NodeUse.Group group, Service service, Map<Integer, VolumeLocator.Home> homes) {
+        NodeReservations.Group group, Service service, Map<Integer, VolumeLocator.Home> homes) {
       var requirements = occupancy.requirementsOf(group, state);
       if (requirements.volumes().isEmpty() && !VolumeLocator.handsOn(state, service)) {
         return Set.of();
@@ -267,7 +269,7 @@ public final class SchedulePlanner implements Planner {
       var waiting =
           "waiting for node %s, which has its %s"
               .formatted(NodeNames.of(home.node()), NodePaths.describe(volume));
-      var heir = ClaimHolders.heir(state, home.node());
+      var heir = VolumeClaimHolders.heir(state, home.node());
       var violated = heir == null ? "" : occupancy.requirementsOf(task, state).violated(heir);
       if (heir != null && !violated.isEmpty()) {
         explain(
@@ -277,7 +279,7 @@ public final class SchedulePlanner implements Planner {
                     .formatted(heir.getId(), violated));
       } else if (heir == null
           && NodeStates.isDown(home.node())
-          && BackupStates.isBackedUp(state, task)) {
+          && VolumeBackupStates.isBackedUp(state, task)) {
         explain(
             task,
             waiting
@@ -295,7 +297,7 @@ public final class SchedulePlanner implements Planner {
                 + " --volume-roaming)");
       } else if (home.isOccupied(task, state)) {
         explain(task, waiting + " (the task before it is still stopping)");
-      } else if (Requirements.isDrained(home.node())
+      } else if (NodeRequirements.isDrained(home.node())
           && !NodeStates.isDown(home.node())
           && !NodePaths.isPath(volume)
           && !home.node().getSpec().getMoveVolumes()) {
@@ -346,7 +348,11 @@ public final class SchedulePlanner implements Planner {
     /// @param others the other waiting tasks, in their order
     /// @param mayUse those of them all that a job on volumes may keep from some nodes
     private void placeAnywhere(
-        NodeUse.Group group, Task first, Iterator<Task> others, int share, List<Task> mayUse) {
+        NodeReservations.Group group,
+        Task first,
+        Iterator<Task> others,
+        int share,
+        List<Task> mayUse) {
       if (order == null || !order.isOf(state.nodes())) {
         order = new NodeOrder(state.nodes(), occupancy);
       }
@@ -385,7 +391,7 @@ public final class SchedulePlanner implements Planner {
     }
 
     /// Whether a start-first replacement that found no node would fit in the old task's place.
-    private boolean waitsForTheOldOne(Task task, Requirements requirements) {
+    private boolean waitsForTheOldOne(Task task, NodeRequirements requirements) {
       for (var old : SlotHistory.of(state, Slot.of(task)).filling()) {
         var node = state.node(old.getNodeId());
         if (old.getSpecVersion() != task.getSpecVersion()
@@ -430,7 +436,7 @@ public final class SchedulePlanner implements Planner {
     }
 
     private void explain(
-        Task task, Requirements requirements, FilterCounts refusals, String outcome) {
+        Task task, NodeRequirements requirements, FilterCounts refusals, String outcome) {
       explain(
           task,
           refusals.text(waitsForTheOldOne(task, requirements) ? besideTheOldOne(task) : outcome));

@@ -2,7 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.NodePaths;
 import dev.skein.model.SharedVolumes;
@@ -51,7 +51,7 @@ public final class SharedVolumeAffinity {
   }
 
   /// The nodes for the next task of a group; null if no shared volume restricts it.
-  @Nullable Choice choice(NodeUse.Group group, ClusterOccupancy occupancy) {
+  @Nullable Choice choice(NodeReservations.Group group, ClusterOccupancy occupancy) {
     var own = occupancy.requirementsOf(group, state);
     var service = state.service(group.serviceId());
     var stack = service == null ? "" : Stacks.owner(Kinds.SERVICE, service);
@@ -102,7 +102,7 @@ public final class SharedVolumeAffinity {
   /// The first task decides for all the services, so it needs a node that suits as many as
   /// possible.
   private Choice first(
-      NodeUse.Group group, List<SharedVolumes.Use> affinity, ClusterOccupancy occupancy) {
+      NodeReservations.Group group, List<SharedVolumes.Use> affinity, ClusterOccupancy occupancy) {
     var own = occupancy.requirementsOf(group, state);
     var all = affinity.stream().map(sharer -> requirements(sharer.service())).toList();
     var nodes = new ArrayList<>(state.nodes().values());
@@ -148,7 +148,7 @@ public final class SharedVolumeAffinity {
         continue;
       }
       var names = new TreeSet<String>();
-      var nodes = ClaimHolders.of(state);
+      var nodes = VolumeClaimHolders.of(state);
       for (var sharer : volumes.group(name)) {
         names.add(sharer.service().getName());
         nodes.removeIf(Predicate.not(requirements(sharer.service())::constraintsHold));
@@ -192,7 +192,7 @@ public final class SharedVolumeAffinity {
   /// The nodes that have the data of a service's replicas, by slot. The service need not exist.
   private Stream<Node> homes(ServiceSpec spec) {
     var service = Service.newBuilder().setSpec(spec).build();
-    return new TreeMap<>(Requirements.of(service).data(state, service).homes())
+    return new TreeMap<>(NodeRequirements.of(service).data(state, service).homes())
             .headMap(Math.clamp(SharedVolumes.tasks(spec), 1, VolumeLocator.SLOT_MAX), true)
             .values()
             .stream()
@@ -214,12 +214,12 @@ public final class SharedVolumeAffinity {
         // Namespaces hold no data, so their tasks leave a drained node one after the other.
         .filter(
             node ->
-                !Requirements.isDrained(node)
+                !NodeRequirements.isDrained(node)
                     || !sharer.volume().startsWith(NamespaceAffinity.NAMESPACES))
         .filter(requirements(spec)::constraintsHold);
   }
 
-  private static Requirements requirements(ServiceSpec spec) {
-    return Requirements.of(Service.newBuilder().setSpec(spec).build());
+  private static NodeRequirements requirements(ServiceSpec spec) {
+    return NodeRequirements.of(Service.newBuilder().setSpec(spec).build());
   }
 }

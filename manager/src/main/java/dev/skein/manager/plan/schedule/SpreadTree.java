@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// usually about one node for each task. A node without room is dropped, so each is refused only
 /// once.
 final class SpreadTree {
-  private final NodeUse.Group group;
-  private final Requirements requirements;
+  private final NodeReservations.Group group;
+  private final NodeRequirements requirements;
   private final ClusterOccupancy occupancy;
   private final SharedVolumeAffinity.@Nullable Choice shared;
   private final Instant now;
@@ -47,7 +47,7 @@ final class SpreadTree {
   }
 
   SpreadTree(
-      NodeUse.Group group,
+      NodeReservations.Group group,
       ClusterState state,
       ClusterOccupancy occupancy,
       NodeOrder order,

@@ -16,13 +16,13 @@ public final class TrialPlacement {
   private final ClusterState state;
   private final ClusterOccupancy occupancy = new ClusterOccupancy();
   private final Set<String> loaded = new HashSet<>();
-  private final Map<String, ServiceRevisions> services = new HashMap<>();
+  private final Map<String, RequirementsCache> services = new HashMap<>();
 
   public TrialPlacement(ClusterState state) {
     this.state = state;
   }
 
-  private NodeUse use(String nodeId) {
+  private NodeReservations use(String nodeId) {
     if (loaded.add(nodeId)) {
       occupancy.load(state, nodeId);
     }
@@ -30,11 +30,11 @@ public final class TrialPlacement {
   }
 
   /// Returns a service with the requirements of its revisions, or null if the service is gone.
-  public @Nullable ServiceRevisions revisions(String serviceId) {
+  public @Nullable RequirementsCache revisions(String serviceId) {
     var service = state.service(serviceId);
     return service == null
         ? null
-        : services.computeIfAbsent(serviceId, _ -> new ServiceRevisions(service));
+        : services.computeIfAbsent(serviceId, _ -> new RequirementsCache(service));
   }
 
   /// Whether the scheduler would place a task like this one on the node, and leave it there.

@@ -18,9 +18,9 @@ public final class WaitReasons {
   private static final long ANY_VERSION = -1;
 
   private final ClusterState state;
-  private final Map<NodeUse.Group, String> reasons = new HashMap<>();
+  private final Map<NodeReservations.Group, String> reasons = new HashMap<>();
   private final ClusterOccupancy occupancy = new ClusterOccupancy();
-  private final Map<NodeUse.Group, Set<Integer>> slotsWithHome = new HashMap<>();
+  private final Map<NodeReservations.Group, Set<Integer>> slotsWithHome = new HashMap<>();
 
   public WaitReasons(ClusterState state) {
     this.state = state;
@@ -38,7 +38,7 @@ public final class WaitReasons {
         : task.toBuilder().setStatus(status.toBuilder().setErr(reason)).build();
   }
 
-  private String find(NodeUse.Group group) {
+  private String find(NodeReservations.Group group) {
     for (var task : state.tasksOfService(group.serviceId())) {
       if (isWaiting(task) && group(task).equals(group)) {
         return task.getStatus().getErr();
@@ -47,9 +47,9 @@ public final class WaitReasons {
     return "";
   }
 
-  private static NodeUse.Group group(Task task) {
+  private static NodeReservations.Group group(Task task) {
     return waitsForPorts(task)
-        ? new NodeUse.Group(task.getServiceId(), ANY_VERSION)
+        ? new NodeReservations.Group(task.getServiceId(), ANY_VERSION)
         : ClusterOccupancy.group(task);
   }
 

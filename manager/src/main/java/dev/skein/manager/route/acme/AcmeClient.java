@@ -2,7 +2,7 @@ package dev.skein.manager.route.acme;
 
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
-import dev.skein.model.Proxies;
+import dev.skein.model.OutboundProxies;
 import dev.skein.proto.v1.AcmeConfig;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -46,14 +46,14 @@ final class AcmeClient implements AutoCloseable {
           64 * 1024);
 
   final AcmeConfig config;
-  private final Proxies proxies;
+  private final OutboundProxies proxies;
   private @Nullable HttpClient http;
 
   interface Call<T> {
     T in(Session session) throws AcmeException, AcmeFailure, IOException;
   }
 
-  AcmeClient(AcmeConfig config, Proxies proxies) {
+  AcmeClient(AcmeConfig config, OutboundProxies proxies) {
     this.config = config;
     this.proxies = proxies;
   }

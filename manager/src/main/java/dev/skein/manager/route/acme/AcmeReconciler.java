@@ -1,7 +1,7 @@
 package dev.skein.manager.route.acme;
 
 import dev.skein.manager.leader.LeaderThread;
-import dev.skein.model.Proxies;
+import dev.skein.model.OutboundProxies;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.state.ClusterState;
@@ -37,7 +37,7 @@ public final class AcmeReconciler extends LeaderThread {
 
   private final ClusterStore store;
   private final Confirmations nodes;
-  private final Proxies proxies;
+  private final OutboundProxies proxies;
   private final InstantSource clock;
 
   /// Tracks which state the nodes that serve routes have applied.
@@ -47,7 +47,7 @@ public final class AcmeReconciler extends LeaderThread {
   }
 
   public AcmeReconciler(
-      ClusterStore store, Confirmations nodes, Proxies proxies, InstantSource clock) {
+      ClusterStore store, Confirmations nodes, OutboundProxies proxies, InstantSource clock) {
     super("acme");
     this.store = store;
     this.nodes = nodes;

@@ -1,9 +1,9 @@
 package dev.skein.manager.route.admission;
 
-import dev.skein.manager.member.ca.RouteIssuer;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.member.ca.InternalRouteCa;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -15,13 +15,13 @@ import java.util.List;
 /// ask for the root first.
 public record CreateRouteAuthority(Instant now) implements Mutation.ForDeployers {
   @Override
-  public Admitted decide(ClusterState state) throws Rejection {
-    var cluster = Lookup.cluster(state);
+  public AdmissionResult decide(ClusterState state) throws Rejection {
+    var cluster = ObjectLookup.cluster(state);
     if (cluster.hasRouteAuthority()) {
-      return new Admitted(cluster.getId(), List.of(), List.of());
+      return new AdmissionResult(cluster.getId(), List.of(), List.of());
     }
-    var authority = RouteIssuer.create(cluster.getId(), now, new SecureRandom());
-    return Admitted.of(
+    var authority = InternalRouteCa.create(cluster.getId(), now, new SecureRandom());
+    return AdmissionResult.of(
         cluster.getId(),
         ChangeSets.update(cluster.toBuilder().setRouteAuthority(authority).build()));
   }

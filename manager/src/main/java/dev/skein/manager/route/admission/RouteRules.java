@@ -19,7 +19,7 @@ import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -89,8 +89,8 @@ public final class RouteRules {
       }
     }
     var others = ClusterRoutes.ownerIds(state).stream().filter(each -> !each.equals(id)).count();
-    if (others + spec.getRoutesCount() > Limits.ROUTES) {
-      throw exhausted("the cluster may have %d routes: remove some first", Limits.ROUTES);
+    if (others + spec.getRoutesCount() > StateLimits.ROUTES) {
+      throw exhausted("the cluster may have %d routes: remove some first", StateLimits.ROUTES);
     }
     var publisher = others == 0 ? ClusterRoutes.publisher(state, config, id) : null;
     if (publisher != null) {

@@ -3,7 +3,7 @@ package dev.skein.manager.route.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.member.ca.CertificateBundle;
-import dev.skein.manager.member.ca.CertificateFile;
+import dev.skein.manager.member.ca.PemChainReader;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Htpasswd;
@@ -119,7 +119,7 @@ public final class RouteSecretRules {
 
   private static CertificateBundle certificate(String subject, ConfigSpec secret) throws Rejection {
     try {
-      return CertificateFile.read(secret.getData());
+      return PemChainReader.read(secret.getData());
     } catch (IllegalArgumentException unusable) {
       throw invalid("%s %s", subject, String.valueOf(unusable.getMessage()));
     }

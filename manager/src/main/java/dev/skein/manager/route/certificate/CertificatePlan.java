@@ -8,7 +8,7 @@ import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 record CertificatePlan(List<Step> steps, @Nullable Instant wakeAt) {
 
   /// The maximum number of unused certificates that are kept.
-  static final int KEPT_MAX = Limits.CERTIFICATES - Limits.ROUTES;
+  static final int KEPT_MAX = StateLimits.CERTIFICATES - StateLimits.ROUTES;
 
   static final Duration ORDER_KEPT = Duration.ofDays(1);
 

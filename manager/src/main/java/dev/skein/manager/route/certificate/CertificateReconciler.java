@@ -1,8 +1,8 @@
 package dev.skein.manager.route.certificate;
 
 import dev.skein.manager.leader.LeaderThread;
-import dev.skein.manager.member.ca.CertificateFile;
-import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.member.ca.InternalRouteCa;
+import dev.skein.manager.member.ca.PemChainReader;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.proto.v1.Certificate;
@@ -17,8 +17,8 @@ import dev.skein.state.ClusterStore;
 import dev.skein.state.Commit;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
-import dev.skein.state.Limits;
 import dev.skein.state.ObjectChange;
+import dev.skein.state.StateLimits;
 import dev.skein.state.WatchEvent;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
 public final class CertificateReconciler extends LeaderThread {
 
   /// Serialized bytes after which a batch is committed: about 200 certificates.
-  private static final int BATCH_BYTES = Limits.BYTES_PER_SET / 4;
+  private static final int BATCH_BYTES = StateLimits.BYTES_PER_SET / 4;
 
   /// The longest timed wait, because the clock may jump.
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
@@ -140,17 +140,17 @@ public final class CertificateReconciler extends LeaderThread {
   }
 
   /// If the cluster has no authority yet, `batch` gets the change that stores one.
-  private RouteIssuer issuer(Cluster cluster, List<Change> batch) {
+  private InternalRouteCa issuer(Cluster cluster, List<Change> batch) {
     if (cluster.hasRouteAuthority()) {
-      return new RouteIssuer(cluster.getRouteAuthority(), random);
+      return new InternalRouteCa(cluster.getRouteAuthority(), random);
     }
-    var authority = RouteIssuer.create(cluster.getId(), clock.instant(), random);
+    var authority = InternalRouteCa.create(cluster.getId(), clock.instant(), random);
     batch.add(ChangeSets.update(cluster.toBuilder().setRouteAuthority(authority).build()));
-    return new RouteIssuer(authority, random);
+    return new InternalRouteCa(authority, random);
   }
 
   private Change change(
-      ClusterState state, CertificatePlan.Step step, @Nullable RouteIssuer issuer) {
+      ClusterState state, CertificatePlan.Step step, @Nullable InternalRouteCa issuer) {
     var before = step.certificate();
     var after = before.toBuilder();
     switch (step.action()) {
@@ -175,7 +175,7 @@ public final class CertificateReconciler extends LeaderThread {
   private static IssuedCertificate fromSecret(ClusterState state, Certificate certificate) {
     var secret = Objects.requireNonNull(CertificatePlan.secret(state, certificate));
     try {
-      return CertificateFile.read(secret.getSpec().getData())
+      return PemChainReader.read(secret.getSpec().getData())
           .issued(RouteTls.ROUTE_TLS_SECRET, secret.getId());
     } catch (IllegalArgumentException unusable) {
       LOG.warn("secret {} {}", secret.getSpec().getName(), unusable.getMessage());

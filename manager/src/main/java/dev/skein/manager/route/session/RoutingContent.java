@@ -1,6 +1,6 @@
 package dev.skein.manager.route.session;
 
-import dev.skein.manager.member.ca.CertificateFile;
+import dev.skein.manager.member.ca.PemChainReader;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
@@ -144,7 +144,7 @@ final class RoutingContent {
       return secret == null
           ? former.toBuilder()
           : served(
-              CertificateFile.read(secret.getSpec().getData())
+              PemChainReader.read(secret.getSpec().getData())
                   .issued(RouteTls.ROUTE_TLS_SECRET, ""));
     } catch (IllegalArgumentException unusable) {
       return former.toBuilder();

@@ -1,7 +1,7 @@
 package dev.skein.manager.route.state;
 
 import dev.skein.model.ApiToken;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.RouteText;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.Feature;
@@ -11,8 +11,8 @@ import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.RoutingConfig;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
+import dev.skein.state.UniqueClaims;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashSet;
@@ -38,12 +38,12 @@ public final class ClusterRoutes {
 
   public static boolean isEmpty(ClusterState state) {
     return ApiPortSettings.settings(state).getRoute().isEmpty()
-        && !state.claims().valuesWithPrefix(Claims.ROUTES).iterator().hasNext();
+        && !state.claims().valuesWithPrefix(UniqueClaims.ROUTES).iterator().hasNext();
   }
 
   /// The ids of the routes' services, one for each route.
   public static Collection<String> ownerIds(ClusterState state) {
-    return state.claims().valuesWithPrefix(Claims.ROUTES);
+    return state.claims().valuesWithPrefix(UniqueClaims.ROUTES);
   }
 
   public static RoutingConfig config(ClusterState state) {
@@ -53,7 +53,7 @@ public final class ClusterRoutes {
 
   /// Whether the node serves routes, and so gets their keys.
   public static boolean serves(ClusterState state, Node node) {
-    return Features.level(node) >= Feature.FEATURE_MACHINES_VALUE && isChosen(state, node);
+    return FeatureLevels.level(node) >= Feature.FEATURE_MACHINES_VALUE && isChosen(state, node);
   }
 
   /// Whether the node has the label for serving routes. Only managers set such labels.
@@ -75,7 +75,7 @@ public final class ClusterRoutes {
         || route.getHost().equals(ApiToken.SERVER_NAME)) {
       return "host %s is already in use by the cluster's api-route".formatted(route.getHost());
     }
-    var ownerId = state.claims().get(Claims.route(route.getHost(), route.getPath()));
+    var ownerId = state.claims().get(UniqueClaims.route(route.getHost(), route.getPath()));
     var owner = ownerId == null || ownerId.equals(serviceId) ? null : state.service(ownerId);
     if (owner != null) {
       return "route %s is already in use by service '%s' (%s)"
@@ -83,7 +83,7 @@ public final class ClusterRoutes {
     }
     // The routes of a host agree, so checking one of them is enough.
     var other =
-        state.claims().valuesWithPrefix(Claims.route(route.getHost(), "")).stream()
+        state.claims().valuesWithPrefix(UniqueClaims.route(route.getHost(), "")).stream()
             .filter(id -> !id.equals(serviceId))
             .findFirst()
             .map(state::service)

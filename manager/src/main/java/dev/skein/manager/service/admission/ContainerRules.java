@@ -4,7 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.vm.admission.VmRules;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Mounts;
@@ -96,7 +96,7 @@ public final class ContainerRules {
     var task = spec.getTaskTemplate();
     try {
       ContainerSettings.check(task.getContainerSpec(), task.getLogDriver());
-      Mounts.check(Vms.withoutRoot(task.getContainerSpec(), TaskTemplates.sampleMounts(spec)));
+      Mounts.check(Vms.withoutRoot(task.getContainerSpec(), TemplateExpander.sampleMounts(spec)));
       if (Vms.keepsRoot(task.getContainerSpec())) {
         VmRules.checkRoot(spec);
       }

@@ -4,9 +4,9 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.plan.cluster.FeaturePlanner;
+import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Resources;
@@ -59,12 +59,12 @@ public final class GenericResourceRules {
   /// new, because nodes describe themselves with it.
   public static void requireKnown(ClusterState state, ServiceSpec spec) throws Rejection {
     var reserved = spec.getTaskTemplate().getResources().getReservations();
-    if (Features.level(state.cluster()) < Feature.FEATURE_MACHINES_VALUE
+    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MACHINES_VALUE
         && reserved.getGenericResourcesList().stream()
             .anyMatch(GenericResource::hasNamedResourceSpec)) {
       throw precondition(
           "not all managers can reserve a generic resource by its name yet: update skein on %s",
-          String.join(", ", FeaturePlanner.below(Feature.FEATURE_MACHINES_VALUE, state)));
+          String.join(", ", FeatureLevelPlanner.below(Feature.FEATURE_MACHINES_VALUE, state)));
     }
   }
 }

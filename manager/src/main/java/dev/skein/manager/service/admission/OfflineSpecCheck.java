@@ -3,7 +3,7 @@ package dev.skein.manager.service.admission;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.admission.VmRules;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.ServiceCounts;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.ServiceSpec;
@@ -30,7 +30,7 @@ public final class OfflineSpecCheck {
         () ->
             ServiceSpecRules.check(
                 RouteLabels.expected(
-                    Features.PROGRAM, ServiceSpec.getDefaultInstance(), tidied(spec))));
+                    FeatureLevels.PROGRAM, ServiceSpec.getDefaultInstance(), tidied(spec))));
   }
 
   /// Returns the first reason for which managers would refuse some settings of a VM.

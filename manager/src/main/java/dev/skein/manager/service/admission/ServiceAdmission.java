@@ -6,11 +6,11 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.image.state.ServiceImages;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.route.admission.RouteRules;
 import dev.skein.manager.route.admission.RouteSecretRules;
@@ -22,11 +22,11 @@ import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.ComposeOnlyFields;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.model.Defaults;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
 import dev.skein.model.Ports;
@@ -47,8 +47,8 @@ import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpdateStatus;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Limits;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
+import dev.skein.state.StateLimits;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,14 +61,14 @@ public final class ServiceAdmission {
 
   private ServiceAdmission() {}
 
-  public static Admitted create(
+  public static AdmissionResult create(
       ClusterState state, CreateServiceRequest request, String id, Instant now) throws Rejection {
     var given = ServiceCounts.filled(request.getSpec());
     var spec = ServiceNetworkRules.resolved(state, ContainerRules.withoutEmptySettings(given));
     var warnings = new ArrayList<String>();
-    var level = Features.level(state.cluster());
+    var level = FeatureLevels.level(state.cluster());
     spec = RouteLabels.applied(level, ServiceSpec.getDefaultInstance(), spec, warnings);
-    spec = Repositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
+    spec = BackupRepositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
     spec = VmImageRules.filled(state, ServiceSpec.getDefaultInstance(), spec);
     ServiceSpecRules.check(spec);
     VmImageRules.check(state, ServiceSpec.getDefaultInstance(), spec, warnings);
@@ -86,9 +86,9 @@ public final class ServiceAdmission {
     RouteRules.check(state, id, spec);
     warnings.addAll(RouteSecretRules.check(state, ServiceSpec.getDefaultInstance(), spec, now));
     checkTasks(state, 0, spec);
-    if (state.services().size() >= Limits.SERVICES) {
+    if (state.services().size() >= StateLimits.SERVICES) {
       throw exhausted(
-          "the cluster has its limit of %d services: remove some first", Limits.SERVICES);
+          "the cluster has its limit of %d services: remove some first", StateLimits.SERVICES);
     }
     var created = Service.newBuilder().setId(id).setSpec(spec).setSpecVersion(1);
     if (Mode.of(spec).isJob()) {
@@ -98,13 +98,14 @@ public final class ServiceAdmission {
       created.setBackupsSince(Times.timestamp(now));
     }
     warnings.addAll(warnings(state, spec));
-    return Admitted.of(id, ChangeSets.create(withAuth(created.build(), request.getRegistryAuth())))
+    return AdmissionResult.of(
+            id, ChangeSets.create(withAuth(created.build(), request.getRegistryAuth())))
         .with(warnings);
   }
 
-  public static Admitted update(ClusterState state, UpdateServiceRequest request, Instant now)
-      throws Rejection {
-    var service = Lookup.service(state, request.getRef());
+  public static AdmissionResult update(
+      ClusterState state, UpdateServiceRequest request, Instant now) throws Rejection {
+    var service = ObjectLookup.service(state, request.getRef());
     Mutation.requireVersion(
         request.hasVersion(), request.getVersion(), service.getSpecIndex(), service.getVersion());
     if (request.getRollback() && !service.hasPreviousSpec()) {
@@ -116,7 +117,7 @@ public final class ServiceAdmission {
       throw precondition("service %s is a one-off run: it can only be removed", request.getRef());
     }
     if (request.getPromote()) {
-      return Admitted.of(service.getId(), ChangeSets.update(promoted(service)));
+      return AdmissionResult.of(service.getId(), ChangeSets.update(promoted(service)));
     }
     var given = ServiceCounts.filled(request.getSpec());
     var warnings = new ArrayList<String>();
@@ -134,10 +135,11 @@ public final class ServiceAdmission {
                 : ContainerRules.withoutEmptySettings(given));
     if (!request.getRollback()) {
       spec =
-          RouteLabels.applied(Features.level(state.cluster()), service.getSpec(), spec, warnings);
+          RouteLabels.applied(
+              FeatureLevels.level(state.cluster()), service.getSpec(), spec, warnings);
       spec = VmImageRules.filled(state, service.getSpec(), spec);
     }
-    spec = Repositories.filled(state, service.getSpec(), spec);
+    spec = BackupRepositories.filled(state, service.getSpec(), spec);
     ServiceSpecRules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     checkUnchangeable(service.getSpec(), spec);
@@ -160,7 +162,7 @@ public final class ServiceAdmission {
       checkRoom(service, changed);
     }
     warnings.addAll(warnings(state, spec));
-    return Admitted.of(service.getId(), ChangeSets.update(changed)).with(warnings);
+    return AdmissionResult.of(service.getId(), ChangeSets.update(changed)).with(warnings);
   }
 
   private static Service withAuth(Service service, RegistryAuth auth) throws Rejection {
@@ -183,7 +185,7 @@ public final class ServiceAdmission {
     // A new revision must leave more room, so that a full service can still be scaled.
     var spare =
         (service.getRevisionsCount() > before.getRevisionsCount() ? 2 : 1) * SpecLimits.SPEC_BYTES;
-    if (service.getSerializedSize() + growth + spare > Limits.BYTES_PER_OBJECT) {
+    if (service.getSerializedSize() + growth + spare > StateLimits.BYTES_PER_OBJECT) {
       throw exhausted(
           "service %s has tasks of %d earlier specifications, which take up all its room: wait"
               + " until its update is over, or roll it back",
@@ -203,9 +205,10 @@ public final class ServiceAdmission {
     return warnings;
   }
 
-  public static Admitted remove(ClusterState state, RemoveServiceRequest request) throws Rejection {
-    var service = Lookup.service(state, request.getRef());
-    return Admitted.of(
+  public static AdmissionResult remove(ClusterState state, RemoveServiceRequest request)
+      throws Rejection {
+    var service = ObjectLookup.service(state, request.getRef());
+    return AdmissionResult.of(
         service.getId(), ChangeSets.update(service.toBuilder().setPendingDelete(true).build()));
   }
 
@@ -213,7 +216,7 @@ public final class ServiceAdmission {
 
   /// Changes the replicas of an autoscaled service. This is not an update: an update under way
   /// continues, and there is nothing to roll back.
-  public static Admitted autoscale(ClusterState state, Mutation.Autoscale decided)
+  public static AdmissionResult autoscale(ClusterState state, Mutation.Autoscale decided)
       throws Rejection {
     var service = state.service(decided.serviceId());
     if (service == null
@@ -242,7 +245,7 @@ public final class ServiceAdmission {
             .setFrom(decided.from())
             .setTo(decided.to())
             .setMessage(decided.message()));
-    return Admitted.of(service.getId(), ChangeSets.update(scaled.build()));
+    return AdmissionResult.of(service.getId(), ChangeSets.update(scaled.build()));
   }
 
   /// For an autoscaled service, users set the bounds and only the leader sets the replicas.
@@ -387,7 +390,7 @@ public final class ServiceAdmission {
     if (JobRuns.isJob(service) || service.getPreviousSpecVersion() == service.getSpecVersion()) {
       return false;
     }
-    var revisions = new ServiceRevisions(service);
+    var revisions = new RequirementsCache(service);
     return state.tasksOfService(service.getId()).stream()
         .filter(TaskStates::wantsToRun)
         .anyMatch(task -> !revisions.isUpToDate(task, state.node(task.getNodeId())));
@@ -438,7 +441,7 @@ public final class ServiceAdmission {
     var replaced = service.toBuilder().setSpec(spec);
     if (TaskChangeRules.isNewRevision(service.getSpec(), spec)) {
       replaced
-          .addRevisions(Revisions.retired(service))
+          .addRevisions(SpecRevisions.retired(service))
           .setSpecVersion(service.getSpecVersion() + 1);
     }
     if (Mode.of(spec).isJob()) {

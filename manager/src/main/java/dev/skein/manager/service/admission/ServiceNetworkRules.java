@@ -6,7 +6,7 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.network.FixedAddresses;
 import dev.skein.manager.network.NetworkCatalog;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
@@ -38,7 +38,7 @@ final class ServiceNetworkRules {
               + " --ingress");
     }
     checkPorts(spec);
-    NamespaceRules.check(state, spec);
+    SharedNamespaceRules.check(state, spec);
     SpecLimits.checkCount(spec.getAliasesCount(), "aliases", ALIASES_MAX);
     var count = spec.getTaskTemplate().getNetworksCount();
     if (count == 0) {
@@ -48,7 +48,7 @@ final class ServiceNetworkRules {
     var resolved = spec.toBuilder();
     var joined = new ArrayList<Network>();
     for (var config : resolved.getTaskTemplateBuilder().getNetworksBuilderList()) {
-      var network = Lookup.network(state, config.getTarget());
+      var network = ObjectLookup.network(state, config.getTarget());
       check(config.build(), network, count);
       for (var other : joined) {
         checkBeside(network, other);

@@ -10,7 +10,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.cron.CronException;
 import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -73,9 +73,9 @@ final class ServiceSpecRules {
   private static void checkTemplates(ServiceSpec spec) throws Rejection {
     try {
       var container = spec.getTaskTemplate().getContainerSpec();
-      TaskTemplates.check(
+      TemplateExpander.check(
           RuntimeKind.of(spec.getTaskTemplate()).hasImage()
-              ? TaskTemplates.withoutForeignArguments(container)
+              ? TemplateExpander.withoutForeignArguments(container)
               : container,
           spec.getLabelsMap());
     } catch (TemplateException wrong) {

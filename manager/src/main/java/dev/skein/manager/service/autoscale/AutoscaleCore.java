@@ -68,7 +68,7 @@ public final class AutoscaleCore {
       watched = new Watched(spec, new RecommendationWindow());
       services.put(service.getId(), watched);
     }
-    var recommended = Recommendation.of(spec, present, demand);
+    var recommended = ReplicaRecommendation.of(spec, present, demand);
     if (recommended == null) {
       watched.window.interrupt();
       return null;

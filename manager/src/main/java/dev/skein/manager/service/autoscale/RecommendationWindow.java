@@ -32,7 +32,7 @@ final class RecommendationWindow {
   ///
   /// @param present the replicas that the service asks for now
   /// @return the replicas that it should ask for from now on
-  long decide(Autoscale spec, long present, Recommendation recommended, Instant now) {
+  long decide(Autoscale spec, long present, ReplicaRecommendation recommended, Instant now) {
     var up = Times.duration(spec.getScaleUpDelay());
     var down = Defaults.autoscaleDownDelay(spec);
     add(recommended.replicas(), now, up.compareTo(down) > 0 ? up : down);

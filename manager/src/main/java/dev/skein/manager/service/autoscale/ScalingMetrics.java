@@ -8,7 +8,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.Map;
 
 /// The measured demand for a service.
@@ -80,7 +80,7 @@ record ScalingMetrics(
 
   /// Nano-CPUs that one replica may count on: its reservation, else its limit, else one CPU.
   private static long given(Service service, Task task) {
-    var resources = Revisions.template(service, task.getSpecVersion()).getResources();
+    var resources = SpecRevisions.template(service, task.getSpecVersion()).getResources();
     if (resources.getReservations().getNanoCpus() > 0) {
       return resources.getReservations().getNanoCpus();
     }

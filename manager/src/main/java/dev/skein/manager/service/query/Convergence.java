@@ -1,17 +1,17 @@
 package dev.skein.manager.service.query;
 
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ObjectView;
-import dev.skein.manager.service.reconcile.NodeSlots;
+import dev.skein.manager.service.reconcile.GlobalServiceSlots;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.model.TaskStates;
@@ -36,13 +36,13 @@ import org.jspecify.annotations.Nullable;
 public final class Convergence {
   private final ClusterState state;
   private final Service service;
-  private final ServiceRevisions revisions;
+  private final RequirementsCache revisions;
   private final WaitReasons waitReasons;
 
   private Convergence(ClusterState state, Service service) {
     this.state = state;
     this.service = service;
-    this.revisions = new ServiceRevisions(service);
+    this.revisions = new RequirementsCache(service);
     this.waitReasons = new WaitReasons(state);
   }
 
@@ -95,7 +95,7 @@ public final class Convergence {
     if (SchedulePlanner.hasSurplus(service, state)) {
       return null;
     }
-    var needs = Requirements.of(service);
+    var needs = NodeRequirements.of(service);
     var homes = needs.homes(state, service.getId());
     for (var task : state.tasksOfService(service.getId())) {
       var home = homes.get(task.getSlot());
@@ -103,7 +103,7 @@ public final class Convergence {
           && TaskStates.isLive(task)
           && task.getNodeId().isEmpty()
           && state.node(home.node().getId()) == null
-          && ClaimHolders.heir(state, home.node()) == null
+          && VolumeClaimHolders.heir(state, home.node()) == null
           && VolumeJobs.of(state, home.node().getId(), List.of(home.volume(state, task.getSlot())))
               == null) {
         return home.afterRemoval(state, task.getSlot());
@@ -117,7 +117,9 @@ public final class Convergence {
   private Collection<Task> upToDate() {
     var bySlot = new TreeMap<Slot, Task>();
     for (var task : state.tasksOfService(service.getId())) {
-      if (TaskStates.wantsToRun(task) && isUpToDate(task) && !NodeSlots.isStranded(task, state)) {
+      if (TaskStates.wantsToRun(task)
+          && isUpToDate(task)
+          && !GlobalServiceSlots.isStranded(task, state)) {
         bySlot.merge(Slot.of(task), task, (one, other) -> isWell(one) ? one : other);
       }
     }
@@ -126,7 +128,8 @@ public final class Convergence {
 
   private Collection<Task> ofRun(long run) {
     return state.tasksOfService(service.getId()).stream()
-        .filter(task -> JobRuns.iteration(task) == run && !NodeSlots.isStranded(task, state))
+        .filter(
+            task -> JobRuns.iteration(task) == run && !GlobalServiceSlots.isStranded(task, state))
         .sorted(Comparator.comparing(Slot::of))
         .toList();
   }

@@ -1,7 +1,7 @@
 package dev.skein.manager.service.query;
 
 import dev.skein.manager.service.reconcile.CronJobPlanner;
-import dev.skein.manager.service.reconcile.NodeSlots;
+import dev.skein.manager.service.reconcile.GlobalServiceSlots;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -49,7 +49,7 @@ final class JobExplanation {
         earlierRuns.add(JobRuns.iteration(task));
       }
     } else {
-      filled += NodeSlots.isStranded(task, state) ? 0 : 1;
+      filled += GlobalServiceSlots.isStranded(task, state) ? 0 : 1;
       if (status == TaskState.TASK_STATE_COMPLETE) {
         completed++;
       } else if (isOver) {
@@ -82,7 +82,9 @@ final class JobExplanation {
     return Mode.of(job.getSpec()) == Mode.REPLICATED_JOB
         ? Defaults.totalCompletions(job.getSpec())
         : filled
-            + (job.getJobStatus().getWaiting() ? 0 : NodeSlots.of(job, state).unfilled().size());
+            + (job.getJobStatus().getWaiting()
+                ? 0
+                : GlobalServiceSlots.of(job, state).unfilled().size());
   }
 
   int completed() {

@@ -2,9 +2,9 @@ package dev.skein.manager.service.query;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.PlacementReasons;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.WaitReasons;
-import dev.skein.manager.service.reconcile.NodeSlots;
+import dev.skein.manager.service.reconcile.GlobalServiceSlots;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.ServiceStates;
@@ -39,7 +39,7 @@ public final class ServiceExplanation {
   private final ClusterState state;
   private final Service service;
   private final Instant now;
-  private final ServiceRevisions revisions;
+  private final RequirementsCache revisions;
   private final WaitReasons waitReasons;
   private final SlotStatusText sentences;
   private final ExplainServiceResponse.Builder answer = ExplainServiceResponse.newBuilder();
@@ -51,7 +51,7 @@ public final class ServiceExplanation {
     this.state = state;
     this.service = service;
     this.now = now;
-    this.revisions = new ServiceRevisions(service);
+    this.revisions = new RequirementsCache(service);
     this.waitReasons = new WaitReasons(state);
     this.sentences = new SlotStatusText(state, service, revisions, now);
   }
@@ -92,7 +92,7 @@ public final class ServiceExplanation {
       if (!isWell(last) || !revisions.isUpToDate(last, state.node(last.getNodeId()))) {
         wrong.add(last);
       }
-      if (NodeSlots.isStranded(last, state)) {
+      if (GlobalServiceSlots.isStranded(last, state)) {
         continue;
       }
       filled++;
@@ -104,7 +104,7 @@ public final class ServiceExplanation {
     var wanted =
         Defaults.isReplicated(service.getSpec())
             ? Defaults.replicas(service.getSpec())
-            : filled + NodeSlots.of(service, state).unfilled().size();
+            : filled + GlobalServiceSlots.of(service, state).unfilled().size();
     var missing = Math.max(0, wanted - filled);
     var paused = UpdateStates.isPaused(service);
     // If no node may run a global service, a task that says so is still to be created.
@@ -185,7 +185,7 @@ public final class ServiceExplanation {
   /// the scheduler has looked at it.
   private boolean stays(Task task) {
     return sentences.isGivenUp(task)
-        || (NodeSlots.isStranded(task, state)
+        || (GlobalServiceSlots.isStranded(task, state)
             && !(task.getNodeId().isEmpty() && task.getStatus().getErr().isEmpty()));
   }
 

@@ -1,7 +1,7 @@
 package dev.skein.manager.service.query;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
@@ -26,7 +26,7 @@ import java.util.Locale;
 ///
 /// @param now current time, for remaining delays
 record SlotStatusText(
-    ClusterState state, Service service, ServiceRevisions revisions, Instant now) {
+    ClusterState state, Service service, RequirementsCache revisions, Instant now) {
 
   /// Whether a task runs, on a node that is up, and has not failed its health check.
   static boolean isWell(Task task, ClusterState state) {

@@ -5,7 +5,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
@@ -93,7 +93,7 @@ public final class CronJobPlanner implements Planner {
 
   /// The number of iterations with unfinished tasks.
   private static long runs(Service job, ClusterState state) {
-    var revisions = new ServiceRevisions(job);
+    var revisions = new RequirementsCache(job);
     return state.tasksOfService(job.getId()).stream()
         .filter(task -> isActive(task, revisions, state))
         .map(JobRuns::iteration)
@@ -104,7 +104,7 @@ public final class CronJobPlanner implements Planner {
   /// Whether the last run is not over: tasks may still be running, even if asked to stop, or have
   /// yet to run.
   private static boolean goesOn(Service job, ClusterState state) {
-    var revisions = new ServiceRevisions(job);
+    var revisions = new RequirementsCache(job);
     for (var task : state.tasksOfService(job.getId())) {
       if (SlotHistory.mayStillRun(task, state) || isActive(task, revisions, state)) {
         return true;
@@ -124,7 +124,7 @@ public final class CronJobPlanner implements Planner {
       return new JobSlots(job, tasks, JobRuns.iteration(job))
           .isOver(Defaults.totalCompletions(job.getSpec()));
     }
-    var revisions = new ServiceRevisions(job);
+    var revisions = new RequirementsCache(job);
     for (var task : tasks) {
       if (JobRuns.isPresent(job, task)
           && isActive(task, revisions, state)
@@ -132,13 +132,13 @@ public final class CronJobPlanner implements Planner {
         return false;
       }
     }
-    var slots = NodeSlots.of(job, state);
+    var slots = GlobalServiceSlots.of(job, state);
     return slots.unfilled().isEmpty()
         && (slots.any() || tasks.stream().anyMatch(task -> JobRuns.isPresent(job, task)));
   }
 
   /// Whether the task is unfinished. A global job does not wait for tasks on a node that is down.
-  private static boolean isActive(Task task, ServiceRevisions job, ClusterState state) {
+  private static boolean isActive(Task task, RequirementsCache job, ClusterState state) {
     return TaskStates.wantsToRun(task)
         && JobSlots.isActive(task, job)
         && !(task.getSlot() == 0 && SlotHistory.isLost(task, state));

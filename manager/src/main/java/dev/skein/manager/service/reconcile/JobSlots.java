@@ -1,6 +1,6 @@
 package dev.skein.manager.service.reconcile;
 
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
@@ -26,7 +26,7 @@ final class JobSlots {
   JobSlots(Service job, Iterable<Task> tasks, long iteration) {
     this.serviceId = job.getId();
     this.iteration = iteration;
-    var revisions = new ServiceRevisions(job);
+    var revisions = new RequirementsCache(job);
     for (var task : tasks) {
       if (TaskStates.wantsToRun(task) && JobRuns.iteration(task) == iteration) {
         filled.set(task.getSlot());
@@ -39,7 +39,7 @@ final class JobSlots {
   }
 
   /// Whether the task, or its imminent replacement, has yet to finish.
-  static boolean isActive(Task task, ServiceRevisions job) {
+  static boolean isActive(Task task, RequirementsCache job) {
     var status = task.getStatus().getState();
     if (!TaskStates.isTerminal(status) || status == TaskState.TASK_STATE_ORPHANED) {
       return true;

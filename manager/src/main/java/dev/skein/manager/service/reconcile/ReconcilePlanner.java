@@ -6,7 +6,7 @@ import dev.skein.manager.plan.FairShare;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.Canary;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
@@ -223,7 +223,7 @@ public final class ReconcilePlanner implements Planner {
     private long versionOfNewSlots(Service service) {
       var older = 0L;
       if (Canary.isInForce(service)) {
-        var revisions = new ServiceRevisions(service);
+        var revisions = new RequirementsCache(service);
         for (var task : state.tasksOfService(service.getId())) {
           if (TaskStates.wantsToRun(task)
               && revisions.has(task)
@@ -288,7 +288,7 @@ public final class ReconcilePlanner implements Planner {
 
     /// Turns the ended tasks of an earlier iteration into history.
     private void forgetEnded(Service job, long iteration) {
-      var revisions = new ServiceRevisions(job);
+      var revisions = new RequirementsCache(job);
       for (var task : state.tasksOfService(job.getId())) {
         if (TaskStates.wantsToRun(task)
             && JobRuns.iteration(task) == iteration
@@ -299,12 +299,12 @@ public final class ReconcilePlanner implements Planner {
     }
 
     private void reconcilePerNode(Service service) {
-      var slots = NodeSlots.of(service, state);
+      var slots = GlobalServiceSlots.of(service, state);
       slots.unfilled().forEach(slot -> fill(service, slot, service.getSpecVersion()));
       var nowhere = Slot.ofNode(service.getId(), "").inIteration(JobRuns.iteration(service));
       if (slots.any() || isFilledSomewhere(service)) {
         nowhere.tasks(state).forEach(this::giveUp);
-      } else if (!NodeSlots.isFilled(nowhere, state)) {
+      } else if (!GlobalServiceSlots.isFilled(nowhere, state)) {
         // This task tells users why the service has no other task.
         fill(service, nowhere, service.getSpecVersion());
       }

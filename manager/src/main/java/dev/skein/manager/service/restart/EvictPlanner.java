@@ -5,8 +5,8 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.schedule.Requirements;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
@@ -26,7 +26,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -100,7 +100,7 @@ public final class EvictPlanner implements Planner {
         continue;
       }
       for (var task : state.tasksOfService(id)) {
-        if (task.getSlot() == 0 || !Revisions.isCurrent(service, task)) {
+        if (task.getSlot() == 0 || !SpecRevisions.isCurrent(service, task)) {
           slots.add(Slot.of(task));
         }
       }
@@ -124,7 +124,7 @@ public final class EvictPlanner implements Planner {
     private final ClusterState state;
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
-    private final Map<String, ServiceRevisions> services = new HashMap<>();
+    private final Map<String, RequirementsCache> services = new HashMap<>();
     private final Map<String, DisruptionBudget> budgets = new HashMap<>();
 
     Round(ClusterState state, Instant now) {
@@ -161,37 +161,37 @@ public final class EvictPlanner implements Planner {
       }
     }
 
-    private boolean awaitsItsVolumes(Task task, Node node, ServiceRevisions service) {
+    private boolean awaitsItsVolumes(Task task, Node node, RequirementsCache service) {
       return VolumeJobs.keepsReplicas(state, node, now)
           && task.getSlot() > 0
           && VolumeLocator.binds(state, service.service());
     }
 
     private boolean migrates(Task task, Node node) {
-      return Requirements.isDrained(node)
+      return NodeRequirements.isDrained(node)
           ? new VmDrainAction(state, node, task, now).stays()
           : Migrations.isMigrating(state, task);
     }
 
-    private @Nullable ServiceRevisions revisions(String serviceId) {
+    private @Nullable RequirementsCache revisions(String serviceId) {
       var service = state.service(serviceId);
       return service == null || !ServiceStates.getsTasks(service)
           ? null
-          : services.computeIfAbsent(serviceId, id -> new ServiceRevisions(service));
+          : services.computeIfAbsent(serviceId, id -> new RequirementsCache(service));
     }
 
-    private DisruptionBudget budget(ServiceRevisions service) {
+    private DisruptionBudget budget(RequirementsCache service) {
       return budgets.computeIfAbsent(
           service.service().getId(), id -> DisruptionBudget.of(state, service.service()));
     }
 
     /// Returns when the service is no longer spared. For constraints, the time counts from the last
     /// change of the node or the service.
-    private Instant deadline(Node node, ServiceRevisions service) {
+    private Instant deadline(Node node, RequirementsCache service) {
       if (node.getStatus().getShuttingDown()) {
         return now;
       }
-      if (Requirements.isDrained(node)) {
+      if (NodeRequirements.isDrained(node)) {
         var begun = node.hasDrainStartedAt() ? node.getDrainStartedAt() : node.getUpdatedAt();
         return Times.instant(begun).plus(Defaults.drainDeadline(node.getSpec()));
       }
@@ -203,7 +203,7 @@ public final class EvictPlanner implements Planner {
 
     /// Whether a move off the node waits for room, and the order has become stop-first meanwhile.
     /// Updates have their own planner, and rearrangements are always start-first.
-    private boolean isNoLongerStartFirst(Task task, Task successor, ServiceRevisions service) {
+    private boolean isNoLongerStartFirst(Task task, Task successor, RequirementsCache service) {
       return !isStartFirst(service)
           && successor.getNodeId().isEmpty()
           && successor.getSpecVersion() == task.getSpecVersion()
@@ -222,7 +222,7 @@ public final class EvictPlanner implements Planner {
     }
 
     private void evict(
-        Task task, Node node, Slot slot, SlotHistory history, ServiceRevisions service) {
+        Task task, Node node, Slot slot, SlotHistory history, RequirementsCache service) {
       if (slot.isOfGlobalService()) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         return;
@@ -257,7 +257,7 @@ public final class EvictPlanner implements Planner {
       plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
     }
 
-    private boolean isStartFirst(ServiceRevisions service) {
+    private boolean isStartFirst(RequirementsCache service) {
       return Defaults.updateOrder(service.service().getSpec().getUpdateConfig())
           == UpdateOrder.UPDATE_ORDER_START_FIRST;
     }

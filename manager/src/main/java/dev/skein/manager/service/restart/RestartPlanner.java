@@ -6,7 +6,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
@@ -70,7 +70,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
     private final SlotHistories histories;
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
-    private final Map<String, ServiceRevisions> services = new HashMap<>();
+    private final Map<String, RequirementsCache> services = new HashMap<>();
     private final Set<Slot> jobPlaces = new HashSet<>();
 
     Round(ClusterState state, SlotHistories histories, Instant now) {
@@ -97,7 +97,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       }
     }
 
-    private void look(Slot slot, ServiceRevisions service) {
+    private void look(Slot slot, RequirementsCache service) {
       var history = histories.of(slot);
       var filling = history.filling();
       for (var task : filling) {
@@ -109,14 +109,14 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       }
     }
 
-    private @Nullable ServiceRevisions revisions(String serviceId) {
+    private @Nullable RequirementsCache revisions(String serviceId) {
       var known = services.get(serviceId);
       if (known == null) {
         var service = state.service(serviceId);
         if (service == null || !ServiceStates.getsTasks(service)) {
           return null;
         }
-        known = new ServiceRevisions(service);
+        known = new RequirementsCache(service);
         services.put(serviceId, known);
       }
       return known;
@@ -125,7 +125,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
     /// Ends a task that is being replaced start-first, once its successor runs or the task has
     /// ended or is lost. If the service went back to what this task runs, the update planner stops
     /// the successor instead.
-    private void lookAtPredecessor(Task task, Task successor, ServiceRevisions service) {
+    private void lookAtPredecessor(Task task, Task successor, RequirementsCache service) {
       if (service.staysFor(task, successor, state)) {
         return;
       }
@@ -136,7 +136,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       }
     }
 
-    private void lookAtLast(Task task, Slot slot, SlotHistory history, ServiceRevisions service) {
+    private void lookAtLast(Task task, Slot slot, SlotHistory history, RequirementsCache service) {
       var status = task.getStatus().getState();
       // An ended task is over even if its node is lost: a job's completed task must not run again.
       if (TaskStates.isTerminal(status) && status != TaskState.TASK_STATE_ORPHANED) {
@@ -150,7 +150,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
 
     /// Replaces tasks of a lost node without delay. A global service keeps its task for the node's
     /// return, until the node is removed or the task is orphaned.
-    private void replaceLost(Task task, Slot slot, SlotHistory history, ServiceRevisions service) {
+    private void replaceLost(Task task, Slot slot, SlotHistory history, RequirementsCache service) {
       if (slot.isOfGlobalService()) {
         if (state.node(task.getNodeId()) == null
             || task.getStatus().getState() == TaskState.TASK_STATE_ORPHANED) {
@@ -166,7 +166,8 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
     }
 
-    private void replaceEnded(Task task, Slot slot, SlotHistory history, ServiceRevisions service) {
+    private void replaceEnded(
+        Task task, Slot slot, SlotHistory history, RequirementsCache service) {
       switch (RestartDecision.of(task, policy(task, service))) {
         case RestartDecision.Stay() -> {}
         case RestartDecision.Replace(var delay, var restarts, var streak) -> {
@@ -192,7 +193,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
     }
 
     /// Starts a waiting task when its delay is over and its predecessors have stopped.
-    private void start(Task task, Slot slot, SlotHistory history, ServiceRevisions service) {
+    private void start(Task task, Slot slot, SlotHistory history, RequirementsCache service) {
       if (waits(task, slot, service)) {
         return;
       }
@@ -208,13 +209,13 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       plan.desire(task, TaskState.TASK_STATE_RUNNING);
     }
 
-    private static RestartPolicy policy(Task task, ServiceRevisions service) {
+    private static RestartPolicy policy(Task task, RequirementsCache service) {
       return Defaults.restartPolicy(
           service.service().getSpec(), service.of(task).getTask().getRestartPolicy());
     }
 
     /// Whether the task's restart delay still lasts. A policy with a shorter delay shortens it.
-    private boolean waits(Task task, Slot slot, ServiceRevisions service) {
+    private boolean waits(Task task, Slot slot, RequirementsCache service) {
       if (!task.hasStartAfter()) {
         return false;
       }

@@ -5,7 +5,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NamespaceAffinity;
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
@@ -18,7 +18,7 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -73,7 +73,7 @@ public final class SharedNamespacePlanner implements Planner {
         || !TaskStates.isLive(task)) {
       return List.of();
     }
-    var container = Revisions.template(service, task.getSpecVersion()).getContainerSpec();
+    var container = SpecRevisions.template(service, task.getSpecVersion()).getContainerSpec();
     return container.hasNamespaceOwners()
         ? SharedNamespaces.owners(container.getNamespaceOwners())
         : List.of();
@@ -104,7 +104,7 @@ public final class SharedNamespacePlanner implements Planner {
       return;
     }
     var suitable = NamespaceAffinity.suitable(state, service, joiner.getSlot());
-    var own = Requirements.of(owner);
+    var own = NodeRequirements.of(owner);
     for (var task : state.tasksOfSlot(owner.getId(), joiner.getSlot())) {
       if (TaskStates.isLive(task)
           && !SlotHistory.wasNeverAssigned(task)

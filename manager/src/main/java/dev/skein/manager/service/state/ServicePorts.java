@@ -5,7 +5,7 @@ import dev.skein.model.Ports;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.List;
 
 /// Published ports of services, with defaults for unset fields.
@@ -23,7 +23,7 @@ public final class ServicePorts {
 
   /// The ids of the overlay networks in which a task of this revision needs addresses.
   public static List<String> overlays(Service service, long specVersion) {
-    return Networks.overlays(Revisions.template(service, specVersion));
+    return Networks.overlays(SpecRevisions.template(service, specVersion));
   }
 
   /// The port with its protocol and its mode written out.

@@ -1,7 +1,7 @@
 package dev.skein.manager.service.update;
 
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// way, and failures. Lives for one planning call.
 final class RolloutProgress {
   private final ClusterState state;
-  private final ServiceRevisions service;
+  private final RequirementsCache service;
   private final Instant now;
   private final List<SlotHistory> outOfDate = new ArrayList<>();
   private final List<Task> needless = new ArrayList<>();
@@ -42,7 +42,7 @@ final class RolloutProgress {
   private @Nullable Instant changesAt;
 
   /// @param stopFirst whether old tasks must stop before their replacements start
-  RolloutProgress(ClusterState state, ServiceRevisions service, boolean stopFirst, Instant now) {
+  RolloutProgress(ClusterState state, RequirementsCache service, boolean stopFirst, Instant now) {
     this.stopFirst = stopFirst;
     this.state = state;
     this.service = service;

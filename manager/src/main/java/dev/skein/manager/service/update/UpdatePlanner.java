@@ -6,7 +6,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.state.DisruptionBudget;
@@ -27,7 +27,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpdateStatus;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -88,7 +88,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       return false;
     }
     var filling = history.filling();
-    return !filling.isEmpty() && !Revisions.isCurrent(service, filling.getLast());
+    return !filling.isEmpty() && !SpecRevisions.isCurrent(service, filling.getLast());
   }
 
   private final class Round {
@@ -107,7 +107,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       // The tasks that a completed start-first rollback has left are not subject to the update
       // order.
       var stopFirst = !rollout.isStartFirst() && !service.getUpdateStatus().hasCompletedAt();
-      var slots = new RolloutProgress(state, new ServiceRevisions(service), stopFirst, now);
+      var slots = new RolloutProgress(state, new RequirementsCache(service), stopFirst, now);
       // If the service went back to the spec that a slot still runs, its replacement is needless.
       slots.needless().forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
       if (UpdateStates.isPaused(service)) {
@@ -243,7 +243,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       }
       plan.update(
           service.toBuilder()
-              .addRevisions(Revisions.retired(service))
+              .addRevisions(SpecRevisions.retired(service))
               .setSpec(LabelRoutes.without(previous, taken))
               .clearPreviousSpec()
               .clearPreviousSpecVersion()

@@ -7,7 +7,7 @@ import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -107,7 +107,7 @@ final class ConnectionDrains {
   }
 
   private static Duration stopGrace(ClusterState state, Task task) {
-    var revision = Revisions.of(state, task);
+    var revision = SpecRevisions.of(state, task);
     return revision == null
         ? Defaults.STOP_GRACE_PERIOD
         : Defaults.stopGracePeriod(revision.getTask());

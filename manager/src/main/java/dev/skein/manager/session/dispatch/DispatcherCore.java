@@ -1,6 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.image.session.ImageSyncNotifier;
+import dev.skein.manager.image.session.ImageFeed;
 import dev.skein.manager.route.session.RoutingFeed;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.session.feed.NodeFeed;
@@ -85,7 +85,7 @@ public final class DispatcherCore {
     routing = new RoutingFeed(sessions, state, () -> mesh.wakeAt() == null);
     volumes = new VolumeFeed(sessions, state);
     // A node gets the messages of one event in this order.
-    feeds = List.of(routing, volumes, new ImageSyncNotifier(sessions));
+    feeds = List.of(routing, volumes, new ImageFeed(sessions));
     drains = new ConnectionDrains(state, mesh, networks, sessions::mayBeSignalled, now);
     managers = managers(state);
   }

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.network.PeerAddressConflicts;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
@@ -75,7 +75,7 @@ final class HeartbeatMonitor {
       Instant now) {
     this.timing = timing;
     this.warn = warn;
-    this.featureLevel = Features.level(state.cluster());
+    this.featureLevel = FeatureLevels.level(state.cluster());
     var usual = standstill ? timing.standstill() : timing.takeover();
     for (var node : state.nodes().values()) {
       var rejoin = timeToRejoin(state.cluster(), node);
@@ -308,7 +308,7 @@ final class HeartbeatMonitor {
   ///
   /// @param number supplies the next proposal number
   Map<Long, ChangeSet> writes(ClusterState state, Instant now, LongSupplier number) {
-    var level = Features.level(state.cluster());
+    var level = FeatureLevels.level(state.cluster());
     if (level != featureLevel) {
       featureLevel = level;
       entries.keySet().forEach(writes::mark);
@@ -348,7 +348,7 @@ final class HeartbeatMonitor {
       wanted.setDescription(description);
       // Older managers would stop at fields that they don't know.
       description.getAllFields().keySet().stream()
-          .filter(field -> Features.needs(field) > featureLevel)
+          .filter(field -> FeatureLevels.needs(field) > featureLevel)
           .forEach(wanted.getDescriptionBuilder()::clearField);
     }
     if (entry.judged && entry.state == NodeState.NODE_STATE_READY) {

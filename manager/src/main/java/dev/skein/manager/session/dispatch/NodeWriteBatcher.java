@@ -6,7 +6,7 @@ import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -29,7 +29,7 @@ final class NodeWriteBatcher {
   static final int NODES_PER_SET = 100;
 
   /// Maximum serialized bytes of nodes in one change set. A larger node gets its own set.
-  static final int BYTES_PER_SET = Limits.BYTES_PER_SET / 2;
+  static final int BYTES_PER_SET = StateLimits.BYTES_PER_SET / 2;
 
   /// Pause before a retry when the log was unavailable or rejected a single node. For that node it
   /// doubles each time.

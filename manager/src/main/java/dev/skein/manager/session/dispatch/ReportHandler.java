@@ -2,7 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.ReportSanitizer;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -97,7 +97,7 @@ final class ReportHandler {
       }
       var status = new NodeReportSanitizer(intake).status(update.getStatus());
       if (status != null) {
-        told(task, NodeReportSanitizer.atLevel(Features.level(state.cluster()), status), now);
+        told(task, NodeReportSanitizer.atLevel(FeatureLevels.level(state.cluster()), status), now);
       }
     }
     remark(from.nodeId, intake);

@@ -2,7 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.session.feed.FeedOutput;
-import dev.skein.manager.session.feed.FileDelivery;
+import dev.skein.manager.session.feed.SecretDelivery;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.ChangeSet;
@@ -131,7 +131,7 @@ final class SessionTable implements FeedOutput {
   }
 
   private void assign(NodeSession session, Assignments assignments, ClusterState state) {
-    for (var files : FileDelivery.before(assignments, state)) {
+    for (var files : SecretDelivery.before(assignments, state)) {
       send(session, DispatcherMessage.newBuilder().setFiles(files));
     }
     send(session, DispatcherMessage.newBuilder().setAssignments(assignments));

@@ -1,6 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -32,7 +32,7 @@ final class WarningThrottle {
       node.unwritten++;
       return null;
     }
-    if (nodes.size() >= Limits.NODES) {
+    if (nodes.size() >= StateLimits.NODES) {
       nodes.values().removeIf(each -> !now.isBefore(each.writtenAt.plus(PAUSE)));
     }
     nodes.put(nodeId, new Node(now));

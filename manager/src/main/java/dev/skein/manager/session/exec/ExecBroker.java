@@ -6,13 +6,13 @@ import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ExecTarget;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Principals;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.UserText;
@@ -63,7 +63,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
   private final Supplier<ClusterState> state;
   private final Volumes volumes;
   private final NodeSender sessions;
-  private final Map<String, RelayedRun> runs = new ConcurrentHashMap<>();
+  private final Map<String, ExecRelay> runs = new ConcurrentHashMap<>();
   private boolean leading;
 
   /// Refuses all calls until [#begin].
@@ -114,15 +114,15 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
     } else {
       var task = target(ExecRun.newBuilder().setTarget(request.getTask()).build());
       var spec =
-          Lookup.service(ReadScope.all(now), task.getServiceId()).getSpec().getTaskTemplate();
+          ObjectLookup.service(ReadScope.all(now), task.getServiceId()).getSpec().getTaskTemplate();
       if (RuntimeKind.of(spec) != RuntimeKind.CONTAINER) {
         throw Rejection.precondition(
             "%s is no container: use \"skein exec\" with tar", request.getTask());
       }
       found.setTask(task.getId()).setNode(task.getNodeId()).clearVolume();
     }
-    var node = Lookup.node(now, found.getNode());
-    if (Features.level(node) < Feature.FEATURE_PROJECTS_VALUE) {
+    var node = ObjectLookup.node(now, found.getNode());
+    if (FeatureLevels.level(node) < Feature.FEATURE_PROJECTS_VALUE) {
       throw Rejection.precondition(
           "node %s is too old to copy files: update skein there", NodeNames.of(node));
     }
@@ -137,7 +137,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
     }
   }
 
-  private synchronized RelayedRun open(ExecRun request, ServerCallStreamObserver<ExecOutput> client)
+  private synchronized ExecRelay open(ExecRun request, ServerCallStreamObserver<ExecOutput> client)
       throws StatusException {
     requireLeading();
     var id = request.getId();
@@ -163,7 +163,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
             : "runs a command in task " + task.getId(),
         user);
     var run =
-        new RelayedRun(
+        new ExecRelay(
             request.toBuilder().setTarget(task.getId()).build(),
             task.getNodeId(),
             client,
@@ -189,7 +189,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
     return task;
   }
 
-  private void invite(String id, RelayedRun run) {
+  private void invite(String id, ExecRelay run) {
     var _ =
         sessions
             .send(run.nodeId(), DispatcherMessage.newBuilder().setExecInvitation(id).build())
@@ -206,7 +206,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
   public void send(ExecInput input, StreamObserver<Empty> sender) {
     var run = runs.get(input.getId());
     if (run == null) {
-      sender.onError(RelayedRun.NOT_RUNNING.asException());
+      sender.onError(ExecRelay.NOT_RUNNING.asException());
     } else {
       run.send(input, sender);
     }
@@ -225,7 +225,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
   private final class NodeCall implements StreamObserver<ExecOutput> {
     private final String nodeId;
     private final ServerCallStreamObserver<ExecInput> call;
-    private @Nullable RelayedRun run;
+    private @Nullable ExecRelay run;
     private boolean refused;
 
     NodeCall(String nodeId, ServerCallStreamObserver<ExecInput> call) {

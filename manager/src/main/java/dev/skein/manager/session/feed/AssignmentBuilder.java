@@ -1,7 +1,7 @@
 package dev.skein.manager.session.feed;
 
 import dev.skein.manager.route.state.RoutePorts;
-import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.RuntimeKind;
@@ -15,7 +15,7 @@ import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ObjectChange;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -58,17 +58,17 @@ public final class AssignmentBuilder {
     assigned
         .setServiceName(service.getSpec().getName())
         .setFreshDisk(KeptDisks.isExchanged(service));
-    if (Revisions.isCurrent(service, task)) {
+    if (SpecRevisions.isCurrent(service, task)) {
       assigned.setSpec(expanded(state, service, task, service.getSpec().getTaskTemplate()));
     } else {
-      var revision = Revisions.find(service, task.getSpecVersion());
+      var revision = SpecRevisions.find(service, task.getSpecVersion());
       if (revision != null) {
         assigned.setSpec(expanded(state, service, task, revision.getTask()));
       }
     }
     var node = state.node(task.getNodeId());
-    if (node != null && FileDelivery.hasTemplate(assigned.getSpec(), state)) {
-      assigned.setTemplateContext(TaskTemplates.context(service, node, task).toString());
+    if (node != null && SecretDelivery.hasTemplate(assigned.getSpec(), state)) {
+      assigned.setTemplateContext(TemplateExpander.context(service, node, task).toString());
     }
     return assigned.addAllPorts(ports(state, task)).build();
   }
@@ -84,7 +84,7 @@ public final class AssignmentBuilder {
 
   private static TaskSpec expanded(ClusterState state, Service service, Task task, TaskSpec spec) {
     var node = state.node(task.getNodeId());
-    return TaskTemplates.expanded(
+    return TemplateExpander.expanded(
         withDefaults(state, spec), service, node == null ? Node.getDefaultInstance() : node, task);
   }
 
@@ -106,14 +106,14 @@ public final class AssignmentBuilder {
   /// allocated published ports. The ports for routes come last.
   public static List<PortConfig> ports(ClusterState state, Task task) {
     var service = state.service(task.getServiceId());
-    var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+    var revision = service == null ? null : SpecRevisions.find(service, task.getSpecVersion());
     if (service == null || revision == null) {
       return List.of();
     }
     var allocated = service.getEndpoint().getPortsList();
     var ports =
         new ArrayList<>(
-            Revisions.isCurrent(service, task) && !allocated.isEmpty()
+            SpecRevisions.isCurrent(service, task) && !allocated.isEmpty()
                 ? allocated
                 : revision.getEndpoint().getPortsList());
     revision.getEndpoint().getRoutePortsList().forEach(target -> ports.add(RoutePorts.of(target)));

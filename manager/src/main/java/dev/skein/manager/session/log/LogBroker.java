@@ -158,7 +158,7 @@ public final class LogBroker implements DispatchListener {
     for (var entry : asked.entrySet()) {
       var logs = entry.getKey();
       for (var task : entry.getValue()) {
-        logs.sources.put(task.getId(), LogSource.of(now, task));
+        logs.sources.put(task.getId(), LogLineOrigin.of(now, task));
       }
       var message =
           LogSubscription.newBuilder()

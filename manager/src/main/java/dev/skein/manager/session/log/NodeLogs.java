@@ -30,7 +30,7 @@ final class NodeLogs {
   final LogMerge.Source lines;
 
   /// The source of each task's lines, by task id; complete before the node is asked.
-  final Map<String, LogSource> sources = new HashMap<>();
+  final Map<String, LogLineOrigin> sources = new HashMap<>();
 
   /// When the node must have begun to publish.
   final Instant deadline;

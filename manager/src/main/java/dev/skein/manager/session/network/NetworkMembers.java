@@ -4,7 +4,7 @@ import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
@@ -20,7 +20,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -118,11 +118,11 @@ public final class NetworkMembers {
                 mayServe
                     && status.getState() == TaskState.TASK_STATE_STARTING
                     && status.hasContainerStatus());
-    var revision = Revisions.find(service, task.getSpecVersion());
+    var revision = SpecRevisions.find(service, task.getSpecVersion());
     // The slot's next task may have the same hostname.
     if (isWanted && revision != null) {
       var template = revision.getTask().getContainerSpec().getHostname();
-      var hostname = TaskTemplates.expanded(template, service, node, task);
+      var hostname = TemplateExpander.expanded(template, service, node, task);
       if (Networks.isName(hostname)) {
         endpoint.addNames(hostname);
       }

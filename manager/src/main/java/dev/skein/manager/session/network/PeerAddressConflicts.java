@@ -1,6 +1,6 @@
 package dev.skein.manager.session.network;
 
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Times;
@@ -78,7 +78,7 @@ public final class PeerAddressConflicts {
   }
 
   private static boolean keepsTimes(ClusterState state) {
-    return Features.level(state.cluster()) >= Feature.FEATURE_OPERATIONS_VALUE;
+    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_OPERATIONS_VALUE;
   }
 
   private static Optional<InetAddress> address(Node node) {

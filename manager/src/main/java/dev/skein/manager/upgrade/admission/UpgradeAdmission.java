@@ -3,9 +3,9 @@ package dev.skein.manager.upgrade.admission;
 import static dev.skein.proto.v1.UpgradeState.UPGRADE_STATE_PREPARING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.model.Times;
@@ -30,8 +30,8 @@ public final class UpgradeAdmission {
   /// @param id id of a new upgrade
   public record ChangeUpgrade(UpgradeRequest request, String id) implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
-      var cluster = Lookup.cluster(state);
+    public AdmissionResult decide(ClusterState state) throws Rejection {
+      var cluster = ObjectLookup.cluster(state);
       if (request.getStop() && !Upgrades.isRunning(cluster.getUpgrade())) {
         throw Rejection.precondition("no upgrade is running");
       }
@@ -39,7 +39,7 @@ public final class UpgradeAdmission {
           request.getStop()
               ? cluster.getUpgrade().toBuilder().setStopping(true)
               : start(state, request).setId(id);
-      return Admitted.of(
+      return AdmissionResult.of(
           cluster.getId(), ChangeSets.update(cluster.toBuilder().setUpgrade(next).build()));
     }
   }
@@ -63,7 +63,7 @@ public final class UpgradeAdmission {
     requireWithin("monitor", upgrade.getMonitor().getSeconds(), 1);
     var named = new HashSet<String>();
     for (var ref : request.getNodesList()) {
-      named.add(Lookup.node(state, ref).getId());
+      named.add(ObjectLookup.node(state, ref).getId());
     }
     for (var node : state.nodes().values()) {
       if ((named.isEmpty() || named.contains(node.getId()))

@@ -1,7 +1,7 @@
 package dev.skein.manager.vm.admission;
 
 import dev.skein.manager.capacity.rearrange.Rearrangements;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
@@ -10,7 +10,7 @@ import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
@@ -86,7 +86,7 @@ public final class DiskWarnings {
     if (service == null || service.getPendingDelete() || service.getStopped() || node == null) {
       return true;
     }
-    var revisions = new ServiceRevisions(service);
+    var revisions = new RequirementsCache(service);
     var cluster = state.cluster();
     return (!revisions.isUpToDate(task, node) && !isAdopted(state, service, task))
         || (revisions.evicts(task, node)
@@ -113,7 +113,7 @@ public final class DiskWarnings {
 
   /// Whether the service's next task goes on with this task's disk.
   private static boolean isAdopted(ClusterState state, Service service, Task task) {
-    var revisions = new ServiceRevisions(service);
+    var revisions = new RequirementsCache(service);
     var node = state.node(task.getNodeId());
     var image = service.getSpec().getTaskTemplate().getContainerSpec().getImage();
     return !KeptDisks.volume(service).isEmpty()
@@ -128,7 +128,7 @@ public final class DiskWarnings {
 
   private static boolean setsAside(ClusterState state, Task task) {
     var node = state.node(task.getNodeId());
-    return node != null && Features.level(node) >= Feature.FEATURE_PROJECTS_VALUE;
+    return node != null && FeatureLevels.level(node) >= Feature.FEATURE_PROJECTS_VALUE;
   }
 
   private static List<String> about(ClusterState state, Stream<Task> tasks) {

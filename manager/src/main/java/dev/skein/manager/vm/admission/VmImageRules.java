@@ -4,7 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.ImageName;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Vms;
@@ -83,7 +83,7 @@ public final class VmImageRules {
   private static void checkKept(ClusterState state, ServiceSpec before, ServiceSpec spec)
       throws Rejection {
     if (Vms.keepsRoot(spec.getTaskTemplate().getContainerSpec())
-        && Features.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+        && FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
       throw precondition(
           "not all managers can keep a system container's root yet: update skein on them");
     }

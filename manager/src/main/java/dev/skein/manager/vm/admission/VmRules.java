@@ -4,7 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Mounts;
@@ -170,7 +170,7 @@ public final class VmRules {
       }
     }
     try {
-      for (var mount : TaskTemplates.sampleMounts(spec)) {
+      for (var mount : TemplateExpander.sampleMounts(spec)) {
         Mounts.checkVolume(mount);
         SpecLimits.checkLabels("volume", mount.getVolumeOptions().getLabelsMap());
       }
@@ -182,7 +182,7 @@ public final class VmRules {
   /// Checks the volume that keeps a system container's root.
   public static void checkRoot(ServiceSpec spec) throws Rejection {
     var container = spec.getTaskTemplate().getContainerSpec();
-    var roots = TaskTemplates.sampleMounts(spec).stream().filter(Vms::isKept).toList();
+    var roots = TemplateExpander.sampleMounts(spec).stream().filter(Vms::isKept).toList();
     var root = roots.getFirst();
     if (roots.size() > 1 || root.getType() != MountType.MOUNT_TYPE_VOLUME) {
       throw invalid("the root of a system container can be kept in one volume (--keep-disk)");

@@ -1,14 +1,14 @@
 package dev.skein.manager.vm.plan;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Vms;
@@ -123,7 +123,7 @@ public final class MigrationRules {
     var has = node.getDescription().getVm();
     var machine = task.getStatus().getVm();
     var hardware = machine.getHardware();
-    if (Features.level(node) < Feature.FEATURE_MACHINES_VALUE) {
+    if (FeatureLevels.level(node) < Feature.FEATURE_MACHINES_VALUE) {
       return "its program is too old: update skein there";
     }
     if (!node.getDescription().hasVm()) {
@@ -182,7 +182,7 @@ public final class MigrationRules {
         : 0;
   }
 
-  private static ServiceRevisions revisions(ClusterState state, Task task) {
-    return new ServiceRevisions(Objects.requireNonNull(state.service(task.getServiceId())));
+  private static RequirementsCache revisions(ClusterState state, Task task) {
+    return new RequirementsCache(Objects.requireNonNull(state.service(task.getServiceId())));
   }
 }

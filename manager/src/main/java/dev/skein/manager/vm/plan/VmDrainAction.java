@@ -1,6 +1,6 @@
 package dev.skein.manager.vm.plan;
 
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -82,6 +82,6 @@ public record VmDrainAction(ClusterState state, Node node, Task task, Instant no
     if (node.hasDrainStartedAt()) {
       return Times.instant(node.getDrainStartedAt());
     }
-    return Requirements.isDrained(node) ? Times.instant(node.getUpdatedAt()) : now;
+    return NodeRequirements.isDrained(node) ? Times.instant(node.getUpdatedAt()) : now;
   }
 }

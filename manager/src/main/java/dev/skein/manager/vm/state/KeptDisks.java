@@ -1,10 +1,10 @@
 package dev.skein.manager.vm.state;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.ImageName;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Vms;
@@ -14,7 +14,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,7 +27,7 @@ public final class KeptDisks {
   /// Returns the base images of the nodes' kept disks, each with a description of one such disk.
   public static Map<ImageName, String> images(ClusterState state) {
     var images = new HashMap<ImageName, String>();
-    for (var node : ClaimHolders.of(state)) {
+    for (var node : VolumeClaimHolders.of(state)) {
       for (var disk : node.getDescription().getKeptDisksList()) {
         images.putIfAbsent(
             ImageName.parse(disk.getImage()),
@@ -48,7 +48,7 @@ public final class KeptDisks {
 
   /// Whether the task has started with a disk that no volume keeps, and is to go on.
   public static boolean isUnkept(Service service, Task task) {
-    var revision = Revisions.find(service, task.getSpecVersion());
+    var revision = SpecRevisions.find(service, task.getSpecVersion());
     return revision != null
         && Vms.hasDisk(revision.getTask())
         && Vms.keptVolume(revision.getTask().getContainerSpec()).isEmpty()
@@ -77,7 +77,7 @@ public final class KeptDisks {
                             && disk.getVolume()
                                 .equals(VolumeGroup.name(state, node.getId(), claim, slot)));
     Predicate<Node> claims = node -> claims(node, service, slot);
-    return ClaimHolders.of(state).stream()
+    return VolumeClaimHolders.of(state).stream()
         .filter(node -> (listsDisks(state, node) ? lists : claims).test(node))
         .toList();
   }
@@ -91,7 +91,7 @@ public final class KeptDisks {
   }
 
   private static boolean listsDisks(ClusterState state, Node node) {
-    return Math.min(Features.level(state.cluster()), Features.level(node))
+    return Math.min(FeatureLevels.level(state.cluster()), FeatureLevels.level(node))
         >= Feature.FEATURE_PROJECTS_VALUE;
   }
 

@@ -7,9 +7,9 @@ import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.UniqueClaims;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -29,13 +29,13 @@ public final class Migrations {
 
   /// Returns the unfinished migrations. Other jobs add no cost.
   public static List<VolumeJob> unfinished(ClusterState state) {
-    return state.claims().valuesWithPrefix(Claims.MIGRATIONS).stream()
+    return state.claims().valuesWithPrefix(UniqueClaims.MIGRATIONS).stream()
         .map(id -> Objects.requireNonNull(state.objects(Kinds.VOLUME_JOB).get(id)))
         .toList();
   }
 
   public static boolean isMigrating(ClusterState state, Task task) {
-    return state.claims().containsKey(Claims.MIGRATIONS + task.getId());
+    return state.claims().containsKey(UniqueClaims.MIGRATIONS + task.getId());
   }
 
   /// The task's migrations that the state still has, oldest first.

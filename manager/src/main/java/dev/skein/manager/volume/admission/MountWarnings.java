@@ -1,11 +1,11 @@
 package dev.skein.manager.volume.admission;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Defaults;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Mode;
 import dev.skein.model.NodePaths;
 import dev.skein.model.TaskStates;
@@ -34,7 +34,7 @@ public final class MountWarnings {
       return warnings;
     }
     if (!spec.getVolumeRoaming() && !Mode.of(spec).isPerNode()) {
-      var data = Requirements.of(service).data(state, service);
+      var data = NodeRequirements.of(service).data(state, service);
       for (var source : data.sources()) {
         var holders = data.holders(source, 1).stream().map(VolumeLocator.Home::node).toList();
         if (holders.isEmpty() || (old != null && VolumeLocator.mounts(old, source))) {
@@ -87,14 +87,14 @@ public final class MountWarnings {
 
   private static List<String> anonymous(ClusterState state, Service service) {
     var spec = service.getSpec();
-    var asked = Requirements.of(service);
+    var asked = NodeRequirements.of(service);
     var warnings = new ArrayList<String>();
     if (!VolumeLocator.handsOn(state, service)) {
       return warnings;
     }
     var outdated =
         state.nodes().values().stream()
-            .filter(node -> Features.level(node) < Feature.FEATURE_PROJECTS_VALUE)
+            .filter(node -> FeatureLevels.level(node) < Feature.FEATURE_PROJECTS_VALUE)
             .filter(asked::constraintsHold)
             .toList();
     var mounts = asked.task().getContainerSpec().getMountsList();

@@ -2,11 +2,11 @@ package dev.skein.manager.volume.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -34,7 +34,7 @@ public final class RepositoryAdmission implements KindRules<Repository> {
   }
 
   @Override
-  public Admitted create(ClusterState state, Repository asked, String id) throws Rejection {
+  public AdmissionResult create(ClusterState state, Repository asked, String id) throws Rejection {
     var repository =
         Repository.newBuilder().setId(id).setSpec(asked.getSpec()).setResticId(asked.getResticId());
     check(state, repository.build());
@@ -44,13 +44,13 @@ public final class RepositoryAdmission implements KindRules<Repository> {
           "invalid repository name: use 1 to 64 of a-z, A-Z, 0-9, '-', '_' and '.', with a letter"
               + " or digit first");
     }
-    return Admitted.of(id, ChangeSets.create(kind(), repository.build()));
+    return AdmissionResult.of(id, ChangeSets.create(kind(), repository.build()));
   }
 
   /// The repository keeps its restic id, so a new URL must lead to the same backups.
   @Override
-  public Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
-    var stored = Lookup.object(state, kind(), update.request().getRef());
+  public AdmissionResult update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
+    var stored = ObjectLookup.object(state, kind(), update.request().getRef());
     var asked = kind().in(update.request().getObject());
     var version = stored.getVersion();
     Mutation.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
@@ -62,12 +62,12 @@ public final class RepositoryAdmission implements KindRules<Repository> {
       updated.setResticId(asked.getResticId());
     }
     check(state, updated.build());
-    return Admitted.of(stored.getId(), ChangeSets.update(kind(), updated.build()));
+    return AdmissionResult.of(stored.getId(), ChangeSets.update(kind(), updated.build()));
   }
 
   @Override
-  public Admitted remove(ClusterState state, String ref) throws Rejection {
-    var repository = Lookup.object(state, kind(), ref);
+  public AdmissionResult remove(ClusterState state, String ref) throws Rejection {
+    var repository = ObjectLookup.object(state, kind(), ref);
     var name = repository.getSpec().getName();
     var users =
         state.services().values().stream()
@@ -81,7 +81,7 @@ public final class RepositoryAdmission implements KindRules<Repository> {
     if (!users.isEmpty()) {
       throw invalid("repository %s is in use by the backups of %s", name, String.join(", ", users));
     }
-    if (Lookup.cluster(state).getSpec().getBackup().getRepository().equalsIgnoreCase(name)) {
+    if (ObjectLookup.cluster(state).getSpec().getBackup().getRepository().equalsIgnoreCase(name)) {
       throw invalid(
           "repository %s is in use by the swarm's backups: see --backup-rm of \"skein swarm"
               + " update\"",
@@ -94,7 +94,7 @@ public final class RepositoryAdmission implements KindRules<Repository> {
       }
     }
     var id = repository.getId();
-    return Admitted.of(id, ChangeSets.remove(kind(), id, repository.getVersion()));
+    return AdmissionResult.of(id, ChangeSets.remove(kind(), id, repository.getVersion()));
   }
 
   private static void check(ClusterState state, Repository repository) throws Rejection {

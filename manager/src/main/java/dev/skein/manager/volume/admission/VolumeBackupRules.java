@@ -6,7 +6,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.cron.CronException;
 import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.BackupSettings;
 import dev.skein.model.Mounts;
@@ -184,7 +184,7 @@ public final class VolumeBackupRules {
 
   /// Returns the repository of that name, or the only repository if the name is empty.
   public static Repository repository(ClusterState state, String name) throws Rejection {
-    var names = Repositories.names(state);
+    var names = BackupRepositories.names(state);
     var found =
         state.byName(
             Kinds.REPOSITORY, name.isEmpty() && names.size() == 1 ? names.getFirst() : name);

@@ -1,9 +1,9 @@
 package dev.skein.manager.volume.admission;
 
-import dev.skein.manager.mutation.Admitted;
-import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.mutation.AdmissionResult;
+import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
@@ -25,7 +25,7 @@ public final class VolumeWarnings {
 
   private VolumeWarnings() {}
 
-  public static List<String> of(ClusterState before, Admitted admitted) {
+  public static List<String> of(ClusterState before, AdmissionResult admitted) {
     var names = affected(before, admitted);
     var warnings = new ArrayList<String>();
     for (var change : admitted.changes()) {
@@ -97,7 +97,7 @@ public final class VolumeWarnings {
     }
     return before.node(id) != null
             && after.node(id) == null
-            && ClaimHolders.heir(after, had.node()) == null
+            && VolumeClaimHolders.heir(after, had.node()) == null
         ? had.afterRemoval(before, slot)
         : null;
   }
@@ -107,7 +107,7 @@ public final class VolumeWarnings {
       ClusterState state, Service old, Service next, Set<Integer> slots) {
     var name = next.getSpec().getName();
     var warnings = new ArrayList<String>();
-    for (var node : ClaimHolders.of(state)) {
+    for (var node : VolumeClaimHolders.of(state)) {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(name)
             && slots.contains(claim.getSlots(0))
@@ -125,7 +125,7 @@ public final class VolumeWarnings {
   }
 
   /// The names of the services that the change concerns, and that have claims.
-  private static Set<String> affected(ClusterState state, Admitted admitted) {
+  private static Set<String> affected(ClusterState state, AdmissionResult admitted) {
     var names = new TreeSet<String>();
     var node = state.node(admitted.id());
     if (node != null) {
@@ -138,7 +138,7 @@ public final class VolumeWarnings {
         if ((hasVolumes(object.getService())
                 || hasVolumes(state.serviceByName(name))
                 || Stacks.isInProject(state, object.getService()))
-            && ClaimHolders.of(state).stream()
+            && VolumeClaimHolders.of(state).stream()
                 .flatMap(holder -> holder.getVolumeClaimsList().stream())
                 .anyMatch(claim -> claim.getService().equals(name))) {
           names.add(name);
@@ -149,7 +149,7 @@ public final class VolumeWarnings {
   }
 
   private static Map<Integer, VolumeLocator.Home> homes(ClusterState state, Service service) {
-    var requirements = Requirements.of(service);
+    var requirements = NodeRequirements.of(service);
     // A node gets the role of its spec only a moment after the command.
     return VolumeLocator.of(
         state,

@@ -1,9 +1,9 @@
 package dev.skein.manager.volume.backup;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.volume.state.BackupStates;
-import dev.skein.manager.volume.state.ClaimHolders;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.proto.v1.BackupContents;
@@ -26,9 +26,9 @@ public final class BackupCoverage {
       ClusterState state, List<VolumeSnapshot> found, BackupContents.Builder contents) {
     var snapshots = new SnapshotSelector(state, found);
     var mentioned = new HashSet<String>();
-    for (var node : ClaimHolders.of(state)) {
+    for (var node : VolumeClaimHolders.of(state)) {
       for (var group : VolumeGroup.allOn(state, node.getId())) {
-        if (BackupStates.users(state, group).isEmpty()) {
+        if (VolumeBackupStates.users(state, group).isEmpty()) {
           continue;
         }
         mentioned.addAll(group.volumes());
@@ -40,7 +40,7 @@ public final class BackupCoverage {
         }
       }
     }
-    var swarms = List.of(Repositories.swarm(state), Repositories.formerSwarm(state));
+    var swarms = List.of(BackupRepositories.swarm(state), BackupRepositories.formerSwarm(state));
     for (var snapshot : found) {
       if (swarms.contains(snapshot.getSwarm()) && mentioned.add(snapshot.getVolume())) {
         contents.addWarnings(

@@ -2,9 +2,9 @@ package dev.skein.manager.volume.backup;
 
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
-import dev.skein.manager.volume.plan.VolumeTargets;
+import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.session.VolumeQueries;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.model.NodeStates;
 import dev.skein.model.RepositoryLocation;
@@ -40,7 +40,7 @@ record RemoteRepository(VolumeQueries questions, String self) {
             .toList();
     var able =
         ready.stream()
-            .filter(node -> VolumeTargets.lack(node, VolumeJobType.VOLUME_JOB_TYPE_BACKUP) == null)
+            .filter(node -> MoveTargets.lack(node, VolumeJobType.VOLUME_JOB_TYPE_BACKUP) == null)
             .toList();
     if (able.isEmpty()) {
       throw Rejection.precondition("no ready node can run restic: install the package restic");
@@ -62,7 +62,7 @@ record RemoteRepository(VolumeQueries questions, String self) {
   /// @param volumes empty for all
   SnapshotList list(ClusterState state, String name, List<String> volumes)
       throws Rejection, InterruptedException {
-    var names = Repositories.names(state);
+    var names = BackupRepositories.names(state);
     var list = SnapshotList.newBuilder();
     var found = new ArrayList<VolumeSnapshot>();
     var isOne = !name.isEmpty() || names.size() < 2;

@@ -5,7 +5,7 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.SeedManifests;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Feature;
@@ -46,7 +46,7 @@ final class RestorePathRules {
   /// Refuses a node on which a replica would end up without its other files.
   static void checkTarget(RestoreVolumeRequest request, Node target, boolean hasVolume)
       throws Rejection {
-    if (Features.level(target) < Feature.FEATURE_PROJECTS_VALUE) {
+    if (FeatureLevels.level(target) < Feature.FEATURE_PROJECTS_VALUE) {
       throw precondition("node %s is too old for --path: update skein there", NodeNames.of(target));
     }
     if (!hasVolume && request.getAs().isEmpty()) {

@@ -4,12 +4,12 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
-import dev.skein.manager.volume.state.BackupStates;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Mounts;
@@ -77,7 +77,7 @@ final class RestorePlan {
     this.ids = ids;
     this.now = now;
     this.rules = new VolumeJobRules(state, now);
-    var to = request.getTo().isEmpty() ? null : Lookup.node(state, request.getTo());
+    var to = request.getTo().isEmpty() ? null : ObjectLookup.node(state, request.getTo());
     if (request.getName().isEmpty()) {
       restoreLost(to);
     } else {
@@ -106,7 +106,7 @@ final class RestorePlan {
     var groups =
         isLost
             ? lostGroups(state, request).stream()
-            : ClaimHolders.of(state).stream()
+            : VolumeClaimHolders.of(state).stream()
                 .map(node -> VolumeGroup.of(state, node.getId(), request.getName()));
     return groups.flatMap(group -> group.volumes().stream()).distinct().toList();
   }
@@ -115,14 +115,14 @@ final class RestorePlan {
   private static List<VolumeGroup> lostGroups(ClusterState state, RestoreVolumeRequest request)
       throws Rejection {
     var ref = request.getLostNode();
-    var lost = ClaimHolders.of(state).stream().filter(NodeStates::isDown).toList();
+    var lost = VolumeClaimHolders.of(state).stream().filter(NodeStates::isDown).toList();
     if (!ref.isEmpty()) {
       // A new machine may have the name of the one that it replaces.
       lost =
           lost.stream()
               .filter(it -> it.getId().equals(ref) || NodeNames.of(it).equalsIgnoreCase(ref))
               .toList();
-      lost = lost.isEmpty() ? List.of(Lookup.node(state, ref)) : lost;
+      lost = lost.isEmpty() ? List.of(ObjectLookup.node(state, ref)) : lost;
       if (!NodeStates.isDown(lost.getFirst())) {
         throw precondition(
             "node %s is not down: use \"skein volume move\" while it works, or \"skein node rm"
@@ -132,7 +132,7 @@ final class RestorePlan {
     }
     return lost.stream()
         .flatMap(node -> VolumeGroup.allOn(state, node.getId()).stream())
-        .filter(group -> !BackupStates.users(state, group).isEmpty())
+        .filter(group -> !VolumeBackupStates.users(state, group).isEmpty())
         .toList();
   }
 
@@ -189,7 +189,7 @@ final class RestorePlan {
           source,
           snapshot,
           request.getName(),
-          BackupStates.claimsOf(state, home, request.getName()));
+          VolumeBackupStates.claimsOf(state, home, request.getName()));
     } else if (home.volumes().size() > 1) {
       throw precondition(
           "%s uses the volumes %s together: restore %s where it is, and move them afterwards",
@@ -202,15 +202,17 @@ final class RestorePlan {
 
   /// The groups that have the snapshot's volume for one of its replicas.
   private List<VolumeGroup> homes(VolumeSnapshot snapshot) {
-    return ClaimHolders.of(state).stream()
+    return VolumeClaimHolders.of(state).stream()
         .map(node -> VolumeGroup.of(state, node.getId(), snapshot.getVolume()))
         .filter(
-            group -> shares(BackupStates.claimsOf(state, group, snapshot.getVolume()), snapshot))
+            group ->
+                shares(VolumeBackupStates.claimsOf(state, group, snapshot.getVolume()), snapshot))
         .toList();
   }
 
   private boolean isInUse(VolumeSnapshot snapshot) {
-    return homes(snapshot).stream().anyMatch(home -> !BackupStates.users(state, home).isEmpty());
+    return homes(snapshot).stream()
+        .anyMatch(home -> !VolumeBackupStates.users(state, home).isEmpty());
   }
 
   private static boolean shares(List<VolumeClaim> claims, VolumeSnapshot snapshot) {
@@ -226,7 +228,7 @@ final class RestorePlan {
     // All volumes of a replica must be on one node.
     var others =
         Stream.concat(
-                ClaimHolders.of(state).stream()
+                VolumeClaimHolders.of(state).stream()
                     .filter(node -> shares(node.getVolumeClaimsList(), snapshot))
                     .map(Node::getId),
                 VolumeJobs.unfinished(state).stream()
@@ -332,8 +334,8 @@ final class RestorePlan {
     if (other != null && other.getType() == RESTORE) {
       throw precondition("%s is under way", VolumeJobs.describe(state, other));
     }
-    var source = ClaimHolders.find(state, group.nodeId());
-    var heir = source == null ? null : ClaimHolders.heir(state, source);
+    var source = VolumeClaimHolders.find(state, group.nodeId());
+    var heir = source == null ? null : VolumeClaimHolders.heir(state, source);
     if (heir != null) {
       throw precondition("its machine has joined again with the data, as node %s", heir.getId());
     }

@@ -4,8 +4,8 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.notFound;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.volume.state.BackupStates;
-import dev.skein.manager.volume.state.Repositories;
+import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Times;
@@ -64,7 +64,7 @@ record SnapshotSelector(ClusterState state, List<VolumeSnapshot> all) {
     var optional = new ArrayList<VolumeSnapshot>();
     var hasNamed = !group.volumes().stream().allMatch(AnonymousVolumes::isName);
     for (var volume : group.volumes()) {
-      var replicas = VolumeGroup.replicas(BackupStates.claimsOf(state, group, volume));
+      var replicas = VolumeGroup.replicas(VolumeBackupStates.claimsOf(state, group, volume));
       var found =
           nearest(
               of(
@@ -120,7 +120,8 @@ record SnapshotSelector(ClusterState state, List<VolumeSnapshot> all) {
   /// Returns this swarm's snapshots, or else those of the swarm that it was restored from, or else
   /// all.
   private List<VolumeSnapshot> nearest(List<VolumeSnapshot> found) {
-    for (var swarm : List.of(Repositories.swarm(state), Repositories.formerSwarm(state))) {
+    for (var swarm :
+        List.of(BackupRepositories.swarm(state), BackupRepositories.formerSwarm(state))) {
       var own = found.stream().filter(each -> each.getSwarm().equals(swarm)).toList();
       if (!own.isEmpty()) {
         return own;

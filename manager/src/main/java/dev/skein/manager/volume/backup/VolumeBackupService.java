@@ -1,20 +1,20 @@
 package dev.skein.manager.volume.backup;
 
 import dev.skein.manager.admission.MutationExecutor;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
-import dev.skein.manager.volume.plan.BackupPlanner;
+import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.service.VolumeFinder;
 import dev.skein.manager.volume.service.VolumeJobViews;
 import dev.skein.manager.volume.session.VolumeQueries;
-import dev.skein.manager.volume.state.BackupStates;
 import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.BackupVolumeRequest;
 import dev.skein.proto.v1.Change;
@@ -131,7 +131,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
         caller,
         () -> {
           var state = readAsAdmin();
-          if (Features.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+          if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
             throw Rejection.precondition(
                 "checks need a newer skein on all managers: upgrade them first");
           }
@@ -184,11 +184,11 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   record Backup(BackupVolumeRequest request, String nodeId, String id, Instant now)
       implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       var group = VolumeGroup.of(state, nodeId, request.getName());
       var spec =
           Objects.requireNonNullElse(
-                  BackupStates.backupService(state, group), Service.getDefaultInstance())
+                  VolumeBackupStates.backupService(state, group), Service.getDefaultInstance())
               .getSpec();
       var asked = request.getConfig();
       var config = spec.getVolumeBackup().toBuilder();
@@ -206,12 +206,12 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
       config.setRepository(
           VolumeBackupRules.repository(state, config.getRepository()).getSpec().getName());
       var draft =
-          BackupPlanner.draft(state, group, config.build())
+          VolumeBackupPlanner.draft(state, group, config.build())
               .setId(id)
               .setBackupService(spec.getName());
       var job = new VolumeJobRules(state, now).begin(draft, group);
       var uncovered =
-          BackupStates.users(state, group).stream()
+          VolumeBackupStates.users(state, group).stream()
               .map(Service::getSpec)
               .distinct()
               .flatMap(it -> VolumeBackupRules.uncovered(it).stream());
@@ -264,7 +264,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     }
 
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       var plan =
           new RestorePlan(state, request, snapshots, inventories, ids::next, clock.instant());
       problems = plan.problems;
@@ -272,15 +272,15 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     }
   }
 
-  private static Admitted creating(
+  private static AdmissionResult creating(
       List<VolumeJob> jobs, List<VolumeJob> ended, List<String> warnings) {
     var changes = new ArrayList<Change>();
     ended.stream().distinct().forEach(job -> changes.add(ChangeSets.update(Kinds.VOLUME_JOB, job)));
     jobs.forEach(job -> changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job)));
-    return new Admitted(jobs.isEmpty() ? "" : jobs.getFirst().getId(), changes, warnings);
+    return new AdmissionResult(jobs.isEmpty() ? "" : jobs.getFirst().getId(), changes, warnings);
   }
 
-  private static VolumeJobList.Builder begun(ClusterState state, Admitted admitted) {
+  private static VolumeJobList.Builder begun(ClusterState state, AdmissionResult admitted) {
     var list = VolumeJobList.newBuilder().addAllWarnings(admitted.warnings());
     admitted.changes().stream()
         .filter(Change::hasCreate)

@@ -48,7 +48,7 @@ final class MigrationSteps {
         && isReady(state, job)) {
       var obstacle = MigrationRules.obstacle(state, task);
       if (obstacle == null) {
-        var targets = new VolumeTargets(state, job.getId());
+        var targets = new MoveTargets(state, job.getId());
         obstacle = VolumeJobRules.obstacle(state, job, Migrations.group(state, task), targets);
       }
       plan.update(

@@ -12,14 +12,14 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Defaults;
@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Runs before all planners that change jobs, tasks or claims, because it must decide on what is
 /// committed: claims follow a switch only when that is stored, and a job ends only when they are.
-public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) implements Planner {
+public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) implements Planner {
   /// How long a job waits for a node that is down, or for a disruption budget.
   public static final Duration PATIENCE = Duration.ofMinutes(10);
 
@@ -102,8 +102,8 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
     }
 
     private String heir(VolumeJob job, String nodeId) {
-      var former = VolumeJobs.hasWork(job, nodeId) ? ClaimHolders.find(state, nodeId) : null;
-      var heir = former == null ? null : ClaimHolders.heir(state, former);
+      var former = VolumeJobs.hasWork(job, nodeId) ? VolumeClaimHolders.find(state, nodeId) : null;
+      var heir = former == null ? null : VolumeClaimHolders.heir(state, former);
       return heir == null
               || List.of(job.getSourceNodeId(), job.getTargetNodeId()).contains(heir.getId())
               || VolumeJobs.of(state, heir.getId(), job.getVolumesList()) != null
@@ -189,7 +189,7 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
           job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
               ? job.getClaimsList()
               : List.<VolumeClaim>of();
-      next.clearClaims().addAllClaims(ClaimPlanner.merged(own, group.claims()));
+      next.clearClaims().addAllClaims(VolumeClaimPlanner.merged(own, group.claims()));
       if (job.getMessage().startsWith(SPARED)) {
         next.clearMessage();
       }
@@ -349,15 +349,15 @@ public record VolumeJobPlanner(TaskFactory factory, ClaimPlanner claims) impleme
           && elsewhere(job, job.getSourceNodeId()).stream().anyMatch(TaskStates::isLive)) {
         return "a replica has started on another node meanwhile";
       }
-      return VolumeJobRules.obstacle(state, job, group, new VolumeTargets(state, job.getId()));
+      return VolumeJobRules.obstacle(state, job, group, new MoveTargets(state, job.getId()));
     }
 
     private VolumeGroup group(VolumeJob job) {
       return VolumeGroup.of(state, job.getSourceNodeId(), job.getVolumesList());
     }
 
-    private ServiceRevisions revisions(Task task) {
-      return new ServiceRevisions(Objects.requireNonNull(state.service(task.getServiceId())));
+    private RequirementsCache revisions(Task task) {
+      return new RequirementsCache(Objects.requireNonNull(state.service(task.getServiceId())));
     }
 
     private static boolean needsSource(VolumeJob job) {

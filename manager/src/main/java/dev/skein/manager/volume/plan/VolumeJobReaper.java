@@ -5,7 +5,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeClaim;
@@ -50,7 +50,8 @@ public final class VolumeJobReaper implements Planner {
       return plan.build();
     }
     var claimed = new HashSet<Subject>();
-    ClaimHolders.of(state).forEach(node -> claimed.addAll(subjects(node.getVolumeClaimsList())));
+    VolumeClaimHolders.of(state)
+        .forEach(node -> claimed.addAll(subjects(node.getVolumeClaimsList())));
     var tried = new HashSet<Subject>();
     var saved = new HashSet<Subject>();
     var history = 0;
@@ -83,7 +84,8 @@ public final class VolumeJobReaper implements Planner {
   private static boolean isAwaited(ClusterState state, VolumeJob job) {
     return (job.hasStoppedAt() || job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP)
         && Stream.of(job.getSourceNodeId(), job.getTargetNodeId())
-            .anyMatch(id -> VolumeJobs.hasWork(job, id) && ClaimHolders.find(state, id) != null);
+            .anyMatch(
+                id -> VolumeJobs.hasWork(job, id) && VolumeClaimHolders.find(state, id) != null);
   }
 
   private static List<Subject> backedUp(ClusterState state, VolumeJob job, Set<Subject> claimed) {

@@ -8,7 +8,7 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Feature;
@@ -33,19 +33,19 @@ import org.jspecify.annotations.Nullable;
 public final class VolumeJobRules {
   private final ClusterState state;
   private final Instant now;
-  private final VolumeTargets targets;
+  private final MoveTargets targets;
   private final List<VolumeJob> migrations;
   private int begun;
 
   public VolumeJobRules(ClusterState state, Instant now) {
     this.state = state;
     this.now = now;
-    this.targets = new VolumeTargets(state);
+    this.targets = new MoveTargets(state);
     this.migrations = new ArrayList<>(Migrations.unfinished(state));
   }
 
   /// Returns the chooser of targets, which counts the jobs that were begun here.
-  public VolumeTargets targets() {
+  public MoveTargets targets() {
     return targets;
   }
 
@@ -56,7 +56,7 @@ public final class VolumeJobRules {
   /// @param group on the source. For a restore without a source, on the node with the empty id
   /// @throws Rejection with a sentence for users
   public VolumeJob begin(VolumeJob.Builder draft, VolumeGroup group) throws Rejection {
-    if (Features.level(state.cluster()) < Feature.FEATURE_MACHINES_VALUE) {
+    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MACHINES_VALUE) {
       throw Rejection.precondition(
           "moving and backing up volumes needs a newer skein on all managers: upgrade them first");
     }
@@ -158,7 +158,7 @@ public final class VolumeJobRules {
     return state.nodes().values().stream()
         .filter(node -> !node.getId().equals(task.getNodeId()))
         .sorted(Comparator.comparing(node -> MigrationRules.misfit(state, task, node) != null))
-        .limit(DrainPlanner.REFUSALS_MAX)
+        .limit(DrainMovePlanner.REFUSALS_MAX)
         .map(
             node -> {
               var refusal = targets.refusal(group, node, Migrations.TYPE);
@@ -223,8 +223,8 @@ public final class VolumeJobRules {
     var isPassive =
         job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
             && changesNode(job)
-            && Features.level(source) >= Feature.FEATURE_MACHINES_VALUE;
-    var lack = isPassive ? null : VolumeTargets.lack(source, job.getType());
+            && FeatureLevels.level(source) >= Feature.FEATURE_MACHINES_VALUE;
+    var lack = isPassive ? null : MoveTargets.lack(source, job.getType());
     return lack == null ? null : "node %s has the volume, but %s".formatted(name, lack);
   }
 
@@ -239,7 +239,7 @@ public final class VolumeJobRules {
   /// Returns why the job can't go on with the group as it is now, or null if it can. The planner
   /// asks again before it stops the tasks, and before the switch.
   static @Nullable String obstacle(
-      ClusterState state, VolumeJob job, VolumeGroup group, VolumeTargets targets) {
+      ClusterState state, VolumeJob job, VolumeGroup group, MoveTargets targets) {
     if (!changesNode(job)) {
       return group.obstacle(
           VolumeJobs.stopsTasks(job) ? VolumeGroup.Need.STOP : VolumeGroup.Need.READ);

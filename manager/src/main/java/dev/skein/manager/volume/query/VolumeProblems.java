@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.query;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.volume.plan.DrainPlanner;
-import dev.skein.manager.volume.state.BackupStates;
+import dev.skein.manager.volume.plan.DrainMovePlanner;
+import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
@@ -30,7 +30,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
   private static final Duration STOPPED_LONG = Duration.ofMinutes(10);
 
   /// Explains the failed and overdue backups, and only counts those beyond the limit.
-  public List<String> badBackups(List<BackupStates.Status> volumes) {
+  public List<String> badBackups(List<VolumeBackupStates.Status> volumes) {
     var bad = volumes.stream().filter(it -> it.health().isBad()).toList();
     var texts = new ArrayList<String>();
     bad.stream().limit(SHOWN_MAX).forEach(it -> texts.add(backup(it, true)));
@@ -45,7 +45,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
   /// Describes a failed or overdue backup.
   ///
   /// @param forAdmin adds the advice and the reason, which may quote a command's output
-  public String backup(BackupStates.Status volume, boolean forAdmin) {
+  public String backup(VolumeBackupStates.Status volume, boolean forAdmin) {
     var node = VolumeJobs.nodeName(state, volume.nodeId());
     var last = volume.last();
     var text =
@@ -53,7 +53,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
             .formatted(
                 volume.volume(),
                 node,
-                volume.health() == BackupStates.Health.OVERDUE ? "is " : "",
+                volume.health() == VolumeBackupStates.Health.OVERDUE ? "is " : "",
                 forAdmin ? cut(volume.problem()) : volume.problem().split(": ", 2)[0],
                 last == null
                     ? "None has succeeded yet"
@@ -61,7 +61,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
     return forAdmin ? text + " " + advice(volume, node) : text;
   }
 
-  private String advice(BackupStates.Status volume, String node) {
+  private String advice(VolumeBackupStates.Status volume, String node) {
     if (VolumeJobs.isLost(state, volume.nodeId())) {
       return volume.last() == null
           ? "Bring the node back."
@@ -81,11 +81,11 @@ public record VolumeProblems(ClusterState state, Instant now) {
 
   /// Names the volumes without a schedule, first those that have no backup at all, and then those
   /// that wait for their first scheduled backup.
-  public List<String> missingBackups(List<BackupStates.Status> volumes) {
+  public List<String> missingBackups(List<VolumeBackupStates.Status> volumes) {
     var texts = new ArrayList<String>();
     var unscheduled =
         volumes.stream()
-            .filter(it -> it.health() == BackupStates.Health.UNSCHEDULED)
+            .filter(it -> it.health() == VolumeBackupStates.Health.UNSCHEDULED)
             .sorted(Comparator.comparing(it -> it.last() != null))
             .toList();
     if (!unscheduled.isEmpty()) {
@@ -100,7 +100,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
     }
     var waiting =
         volumes.stream()
-            .filter(it -> it.health() == BackupStates.Health.OK && it.last() == null)
+            .filter(it -> it.health() == VolumeBackupStates.Health.OK && it.last() == null)
             .toList();
     if (!waiting.isEmpty()) {
       var first = waiting.getFirst();
@@ -112,7 +112,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
     return texts;
   }
 
-  private String names(List<BackupStates.Status> volumes) {
+  private String names(List<VolumeBackupStates.Status> volumes) {
     var more = volumes.size() - SHOWN_MAX;
     return volumes.stream()
             .limit(SHOWN_MAX)
@@ -152,10 +152,10 @@ public record VolumeProblems(ClusterState state, Instant now) {
   }
 
   private Stream<String> unmoved(Node node) {
-    return DrainPlanner.groups(state, node, now).stream()
+    return DrainMovePlanner.groups(state, node, now).stream()
         .mapMulti(
             (group, texts) -> {
-              var obstacle = DrainPlanner.obstacle(state, node, group, now);
+              var obstacle = DrainMovePlanner.obstacle(state, node, group, now);
               if (obstacle != null) {
                 texts.accept(
                     "the drain of node %1$s can't move volume %2$s: %3$s. Mend that and run \"skein volume move %2$s --from %1$s --to NODE\", or end the drain with \"skein node update --availability active %1$s\"."

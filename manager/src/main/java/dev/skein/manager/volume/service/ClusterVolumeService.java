@@ -3,20 +3,20 @@ package dev.skein.manager.volume.service;
 import com.google.protobuf.Empty;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.MutationExecutor;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.query.ExecTarget;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.service.state.ServiceStates;
-import dev.skein.manager.stack.StackBinds;
+import dev.skein.manager.stack.BindVolumeQueries;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.session.VolumeQueries;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.BindQuery;
@@ -94,14 +94,14 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
       throws StatusException, InterruptedException {
     var scope = sight();
     var state = scope.state();
-    var only = query.getNode().isEmpty() ? null : Lookup.node(state, query.getNode());
+    var only = query.getNode().isEmpty() ? null : ObjectLookup.node(state, query.getNode());
     var members = only == null ? List.copyOf(state.nodes().values()) : List.of(only);
     var found = questions.inventories(members, List.of(), VolumeFinder.PATIENCE);
     var nodes = new LinkedHashSet<>(members);
     if (only == null) {
-      nodes.addAll(ClaimHolders.of(state));
+      nodes.addAll(VolumeClaimHolders.of(state));
     }
-    var rows = new VolumeRows(state, scope.isAdmin(), clock.instant());
+    var rows = new VolumeListRows(state, scope.isAdmin(), clock.instant());
     var list = ClusterVolumeList.newBuilder();
     found.problems().values().forEach(why -> list.addWarnings("volumes may be missing of " + why));
     nodes.stream()
@@ -117,7 +117,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   @Override
   public void queryBinds(BindQuery query, StreamObserver<BindReport> caller) {
-    UnaryResponse.to(caller, () -> new StackBinds(read(), questions).answer(query));
+    UnaryResponse.to(caller, () -> new BindVolumeQueries(read(), questions).answer(query));
   }
 
   @Override
@@ -131,7 +131,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     var name = request.getName();
     var draft = MoveRules.draft(request).setId(ids.next());
     var state = read();
-    var target = Lookup.node(state, request.getTo());
+    var target = ObjectLookup.node(state, request.getTo());
     var source = new VolumeFinder(questions).find(state, name, request.getFrom(), "--from");
     draft.setSourceNodeId(source.getId()).setTargetNodeId(target.getId());
     var job = MoveRules.job(state, draft.build(), name, clock.instant());
@@ -165,18 +165,19 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
           "service %s has several tasks: name one, as in %s",
           request.getTask(), ServiceStates.replicaName(state, task.getId()));
     }
-    var to = request.getTo().isEmpty() ? "" : Lookup.node(state, request.getTo()).getId();
+    var to = request.getTo().isEmpty() ? "" : ObjectLookup.node(state, request.getTo()).getId();
     var asked = request.toBuilder().setTask(task.getId()).setTo(to);
     var tasks = new TaskFactory(ids);
-    var migration = new TaskMigration(asked.build(), ids.next(), 0, tasks, clock.instant());
+    var migration = new MigrationAdmission(asked.build(), ids.next(), 0, tasks, clock.instant());
     var decided = migration.decide(state);
     var job = decided.changes().getFirst().getCreate().getVolumeJob();
     if (job.getVolumesCount() > 0) {
-      var measured = inventory(Lookup.node(state, job.getSourceNodeId()), job.getVolumesList());
-      var room = inventory(Lookup.node(state, job.getTargetNodeId()), List.of());
+      var measured =
+          inventory(ObjectLookup.node(state, job.getSourceNodeId()), job.getVolumesList());
+      var room = inventory(ObjectLookup.node(state, job.getTargetNodeId()), List.of());
       var bytes = MoveRules.bytes(read(), job, measured, room);
       asked.setTo(job.getTargetNodeId());
-      migration = new TaskMigration(asked.build(), job.getId(), bytes, tasks, clock.instant());
+      migration = new MigrationAdmission(asked.build(), job.getId(), bytes, tasks, clock.instant());
     }
     decided =
         request.getDryRun() ? migration.decide(state) : mutations.commit(migration).admitted();
@@ -212,9 +213,9 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   /// volumes.
   private record Move(VolumeJob checked, String volume, Instant now) implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
+    public AdmissionResult decide(ClusterState state) throws Rejection {
       var job = MoveRules.job(state, checked.toBuilder().clearClaims().build(), volume, now);
-      return Admitted.of(job.getId(), ChangeSets.create(Kinds.VOLUME_JOB, job));
+      return AdmissionResult.of(job.getId(), ChangeSets.create(Kinds.VOLUME_JOB, job));
     }
   }
 
@@ -229,7 +230,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     var jobs =
         ref.isEmpty()
             ? state.objects(Kinds.VOLUME_JOB).values()
-            : List.of(Lookup.object(state, Kinds.VOLUME_JOB, ref));
+            : List.of(ObjectLookup.object(state, Kinds.VOLUME_JOB, ref));
     var progresses = progress.get();
     var list = VolumeJobList.newBuilder();
     for (var job : jobs.stream().sorted(VolumeJobs.BY_AGE.reversed()).toList()) {
@@ -269,9 +270,9 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   private record Cancel(String ref, Instant now) implements Mutation.WithRules {
     @Override
-    public Admitted decide(ClusterState state) throws Rejection {
-      var job = VolumeJobRules.cancelled(Lookup.object(state, Kinds.VOLUME_JOB, ref), now);
-      return Admitted.of(job.getId(), ChangeSets.update(Kinds.VOLUME_JOB, job));
+    public AdmissionResult decide(ClusterState state) throws Rejection {
+      var job = VolumeJobRules.cancelled(ObjectLookup.object(state, Kinds.VOLUME_JOB, ref), now);
+      return AdmissionResult.of(job.getId(), ChangeSets.update(Kinds.VOLUME_JOB, job));
     }
   }
 
@@ -291,7 +292,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   private Empty askAsAdmin(String node, VolumeQuestion.Builder question)
       throws StatusException, InterruptedException {
     Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
-    var _ = questions.ask(Lookup.node(read(), node), question, PATIENCE);
+    var _ = questions.ask(ObjectLookup.node(read(), node), question, PATIENCE);
     return Empty.getDefaultInstance();
   }
 

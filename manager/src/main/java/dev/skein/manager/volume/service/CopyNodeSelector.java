@@ -1,15 +1,15 @@
 package dev.skein.manager.volume.service;
 
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.plan.schedule.Requirements;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeReferences;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Mounts;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
@@ -38,7 +38,7 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
     var nodes =
         request.getNode().isEmpty()
             ? List.copyOf(state.nodes().values())
-            : List.of(Lookup.node(state, request.getNode()));
+            : List.of(ObjectLookup.node(state, request.getNode()));
     var found = questions.inventories(nodes, List.of(), VolumeFinder.PATIENCE);
     var old =
         found.byNode().entrySet().stream()
@@ -98,12 +98,12 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
     Predicate<Node> suits =
         node ->
             inventories.containsKey(node.getId())
-                && Features.level(node) >= Feature.FEATURE_PROJECTS_VALUE;
+                && FeatureLevels.level(node) >= Feature.FEATURE_PROJECTS_VALUE;
     for (var service : VolumeReferences.services(state)) {
       var slot =
           VolumeReferences.mounted(service, service.getSpec(), Node.getDefaultInstance()).get(name);
       if (slot != null) {
-        var needs = Requirements.of(service);
+        var needs = NodeRequirements.of(service);
         var home = VolumeLocator.of(state, service, needs.task(), needs::constraintsHold).get(slot);
         if (home != null) {
           return home.node();

@@ -5,10 +5,10 @@ import static dev.skein.manager.rpc.Rejection.notFound;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.session.VolumeQueries;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StoredVolume;
@@ -33,7 +33,7 @@ public record VolumeFinder(VolumeQueries questions) {
     var nodes =
         nodeRef.isEmpty()
             ? List.copyOf(state.nodes().values())
-            : List.of(Lookup.node(state, nodeRef));
+            : List.of(ObjectLookup.node(state, nodeRef));
     return among(
         state, nodes, questions.inventories(nodes, List.of(), PATIENCE), name, nodeRef, flag);
   }
@@ -63,7 +63,7 @@ public record VolumeFinder(VolumeQueries questions) {
     if (!holders.isEmpty()) {
       return holders.getFirst();
     }
-    for (var former : ClaimHolders.of(state)) {
+    for (var former : VolumeClaimHolders.of(state)) {
       if (nodeRef.isEmpty() && state.node(former.getId()) == null && claims(state, former, name)) {
         throw precondition(
             "volume %s is on node %s, which was removed: let that machine join again, or restore a"

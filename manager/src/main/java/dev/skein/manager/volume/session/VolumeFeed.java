@@ -12,7 +12,7 @@ import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -268,7 +268,7 @@ public final class VolumeFeed implements NodeFeed {
 
   private VolumeOrder.Builder order(VolumeJob job, String nodeId) {
     var order = VolumeOrder.newBuilder().setJob(job);
-    order.setRestartsEarly(Features.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE);
+    order.setRestartsEarly(FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE);
     var source = state.node(job.getSourceNodeId());
     order.setSourceName(VolumeJobs.nodeName(state, job.getSourceNodeId()));
     order.setTargetName(VolumeJobs.nodeName(state, job.getTargetNodeId()));

@@ -11,7 +11,7 @@ import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.session.feed.RequestBroker;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.GoDuration;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
@@ -95,7 +95,7 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
 
   private CompletableFuture<VolumeAnswer> send(
       Node node, VolumeQuestion.Builder asked, Duration patience) {
-    if (Features.level(node) < Feature.FEATURE_MACHINES_VALUE) {
+    if (FeatureLevels.level(node) < Feature.FEATURE_MACHINES_VALUE) {
       return CompletableFuture.completedFuture(
           error("it runs an older version: update skein there"));
     }

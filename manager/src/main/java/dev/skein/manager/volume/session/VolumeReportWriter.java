@@ -4,7 +4,7 @@ import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.BackupSettings;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Feature;
@@ -64,7 +64,7 @@ final class VolumeReportWriter {
       ClusterState state, VolumeJob job, @Nullable VolumeReport report, Instant now) {
     if (report == null
         || job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
-        || Features.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
       return List.of();
     }
     var isFrozen = report.getProgress().getFrozen() && !VolumeJobs.isFinished(job);

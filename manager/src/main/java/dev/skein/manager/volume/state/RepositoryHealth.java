@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Repository;
@@ -20,7 +20,7 @@ public record RepositoryHealth(Repository repository, Instant now) {
 
   /// Returns the repositories that a node has opened, or none if the cluster is too old.
   public static List<RepositoryHealth> all(ClusterState state, Instant now) {
-    return Features.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE
+    return FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE
         ? List.of()
         : state.objects(Kinds.REPOSITORY).values().stream()
             .filter(it -> !it.getResticId().isEmpty())
@@ -45,11 +45,11 @@ public record RepositoryHealth(Repository repository, Instant now) {
     return interval.isPositive() && !now.isBefore(Times.instant(last).plus(pause).plus(delay));
   }
 
-  public BackupStates.Health health() {
+  public VolumeBackupStates.Health health() {
     if (!repository.getCheckError().isEmpty()) {
-      return BackupStates.Health.FAILED;
+      return VolumeBackupStates.Health.FAILED;
     }
-    return isDueFor(GRACE) ? BackupStates.Health.OVERDUE : BackupStates.Health.OK;
+    return isDueFor(GRACE) ? VolumeBackupStates.Health.OVERDUE : VolumeBackupStates.Health.OK;
   }
 
   /// Explains a failed or overdue check to an admin.

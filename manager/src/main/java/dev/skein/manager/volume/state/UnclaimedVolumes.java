@@ -19,7 +19,7 @@ import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -57,7 +57,7 @@ public final class UnclaimedVolumes {
   public Map<Integer, Home> homes() {
     var own = VolumeLocator.of(state, service, spec, allowed);
     var sources = sources();
-    var reporters = isInProject ? ClaimHolders.of(state) : new ArrayList<Node>();
+    var reporters = isInProject ? VolumeClaimHolders.of(state) : new ArrayList<Node>();
     reporters.removeIf(node -> !hasAnonymousData(node) || !allowed.test(node));
     if (sources.isEmpty() && reporters.isEmpty()) {
       return own;
@@ -111,7 +111,7 @@ public final class UnclaimedVolumes {
     for (var task : state.tasksOfService(service.getId())) {
       if (TaskStates.isLive(task) && task.getSlot() <= VolumeLocator.SLOT_MAX) {
         count = Math.max(count, task.getSlot());
-        if (Revisions.isCurrent(service, task) && !task.getNodeId().isEmpty()) {
+        if (SpecRevisions.isCurrent(service, task) && !task.getNodeId().isEmpty()) {
           taken.add(task.getNodeId());
           // A start-first successor must find the data too, so only a lone task closes its slot.
           if (SlotHistory.of(state, Slot.of(task)).filling().size() == 1) {
@@ -164,7 +164,7 @@ public final class UnclaimedVolumes {
   private List<Home> search(String source, String volume) {
     var used = new ArrayList<Home>();
     var left = new ArrayList<Home>();
-    for (var node : ClaimHolders.of(state)) {
+    for (var node : VolumeClaimHolders.of(state)) {
       var claims = node.getVolumeClaimsList().stream().filter(it -> covers(node, it, volume));
       var others = claims.filter(claim -> !claim.getService().equals(name)).toList();
       var hasData = withData(node).contains(volume);
@@ -255,7 +255,7 @@ public final class UnclaimedVolumes {
   private List<String> withData(Node node) {
     var names = node.getDescription().getVolumes().getWithDataList();
     // The heir of a node lists the same disk.
-    return names.isEmpty() || ClaimHolders.heir(state, node) == null ? names : List.of();
+    return names.isEmpty() || VolumeClaimHolders.heir(state, node) == null ? names : List.of();
   }
 
   private Home home(Node node, String source) {

@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.NodePaths;
@@ -11,7 +11,7 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -87,7 +87,8 @@ public record VolumeGroup(
       return List.of();
     }
     // A move takes the claims to another node before it ends.
-    var holders = Stacks.isInProject(state, service) ? ClaimHolders.of(state) : List.<Node>of();
+    var holders =
+        Stacks.isInProject(state, service) ? VolumeClaimHolders.of(state) : List.<Node>of();
     return sources(service, task, holders).stream()
         .map(source -> name(state, nodeId, service, source, task.getSlot()))
         .toList();
@@ -104,7 +105,8 @@ public record VolumeGroup(
             .filter(
                 source -> AnonymousVolumes.isName(source) && VolumeLocator.mounts(service, source));
     return Stream.concat(
-            VolumeLocator.volumesOf(Revisions.template(service, task.getSpecVersion())).stream(),
+            VolumeLocator.volumesOf(SpecRevisions.template(service, task.getSpecVersion()))
+                .stream(),
             anonymous)
         .distinct()
         .toList();
@@ -120,9 +122,10 @@ public record VolumeGroup(
       return source;
     }
     var node =
-        Objects.requireNonNullElse(ClaimHolders.find(state, nodeId), Node.getDefaultInstance());
+        Objects.requireNonNullElse(
+            VolumeClaimHolders.find(state, nodeId), Node.getDefaultInstance());
     var task = Task.newBuilder().setSlot(slot).setNodeId(nodeId).build();
-    return TaskTemplates.expanded(source, service, node, task);
+    return TemplateExpander.expanded(source, service, node, task);
   }
 
   /// Returns the claim's service. A removed service has only its name.
@@ -164,7 +167,7 @@ public record VolumeGroup(
     Uses(ClusterState state, String nodeId) {
       this.state = state;
       this.nodeId = nodeId;
-      var node = ClaimHolders.find(state, nodeId);
+      var node = VolumeClaimHolders.find(state, nodeId);
       if (node == null) {
         return;
       }

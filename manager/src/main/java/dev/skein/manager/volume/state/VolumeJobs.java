@@ -13,9 +13,9 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
-import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.UniqueClaims;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -60,7 +60,7 @@ public final class VolumeJobs {
   }
 
   private static Stream<VolumeJob> claiming(ClusterState state) {
-    return state.claims().valuesWithPrefix(Claims.VOLUMES).stream()
+    return state.claims().valuesWithPrefix(UniqueClaims.VOLUMES).stream()
         .distinct()
         .map(id -> Objects.requireNonNull(state.objects(Kinds.VOLUME_JOB).get(id)))
         .sorted(BY_AGE);
@@ -69,7 +69,9 @@ public final class VolumeJobs {
   /// The job that has one of a node's volumes, as source or target; null if none has.
   public static @Nullable VolumeJob of(ClusterState state, String nodeId, List<String> volumes) {
     return volumes.stream()
-        .flatMap(name -> Stream.of(Claims.lostVolume(nodeId, name), Claims.volume(nodeId, name)))
+        .flatMap(
+            name ->
+                Stream.of(UniqueClaims.lostVolume(nodeId, name), UniqueClaims.volume(nodeId, name)))
         .map(state.claims()::get)
         .filter(Objects::nonNull)
         .findFirst()
@@ -169,7 +171,7 @@ public final class VolumeJobs {
 
   /// A node's name, or its id if it is forgotten.
   public static String nodeName(ClusterState state, String nodeId) {
-    var node = ClaimHolders.find(state, nodeId);
+    var node = VolumeClaimHolders.find(state, nodeId);
     return node == null ? nodeId : NodeNames.of(node);
   }
 

@@ -165,11 +165,11 @@ public final class VolumeLocator {
       return Map.of();
     }
     var homes = new HashMap<Integer, Home>();
-    for (var node : ClaimHolders.of(state)) {
+    for (var node : VolumeClaimHolders.of(state)) {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(service.getSpec().getName())
             && mounts(spec, claim.getVolume())) {
-          var holder = allowed.test(node) ? node : ClaimHolders.heir(state, node);
+          var holder = allowed.test(node) ? node : VolumeClaimHolders.heir(state, node);
           if (holder != null && allowed.test(holder)) {
             var home = new Home(holder, claim);
             var isNamed = volumes.contains(claim.getVolume());

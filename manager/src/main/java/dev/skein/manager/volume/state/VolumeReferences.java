@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.manager.service.state.TaskTemplates;
+import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.TaskStates;
@@ -80,7 +80,7 @@ public final class VolumeReferences {
         for (var slot :
             IntStream.concat(IntStream.rangeClosed(1, last), IntStream.of(0)).toArray()) {
           var task = Task.newBuilder().setSlot(slot).setNodeId(node.getId()).build();
-          slots.putIfAbsent(TaskTemplates.expanded(source, service, node, task), slot);
+          slots.putIfAbsent(TemplateExpander.expanded(source, service, node, task), slot);
         }
       }
     }
@@ -107,7 +107,7 @@ public final class VolumeReferences {
   private static boolean isElsewhere(
       ClusterState state, Service service, Node node, String volume) {
     var holders =
-        ClaimHolders.of(state).stream()
+        VolumeClaimHolders.of(state).stream()
             .filter(it -> claims(state, it, service, volume))
             .map(Node::getId)
             .toList();

@@ -8,10 +8,10 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Credential;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
+import dev.skein.model.TokenCredential;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.ObjectKind;
@@ -47,7 +47,7 @@ final class TokenAdmissionTest {
 
   @BeforeEach
   void aViewer() throws Rejection {
-    var cluster = Specs.cluster().toBuilder().setFeatureLevel(Features.PROGRAM);
+    var cluster = Specs.cluster().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
     store.commit(ChangeSets.of(NOW, ChangeSets.create(cluster.build())));
     commit(Principals.LEADER, create(viewer("alice")));
   }
@@ -220,8 +220,8 @@ final class TokenAdmissionTest {
     return commit(holder(shown), new TokenAdmission.BeginSession(holder(shown), credential(), NOW));
   }
 
-  private Credential credential() {
-    return Credential.create(ids.next(), random);
+  private TokenCredential credential() {
+    return TokenCredential.create(ids.next(), random);
   }
 
   private static UserSpec.Builder viewer(String name) {

@@ -3,7 +3,7 @@ package dev.skein.manager.access.read;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.FieldChange;
@@ -55,12 +55,13 @@ class ReadScopeTest {
     service("ab2", "bank");
     var deployer = sight(UserRole.USER_ROLE_DEPLOYER, "shop");
 
-    assertThat(Lookup.service(deployer, "ab").getId()).isEqualTo("ab1");
+    assertThat(ObjectLookup.service(deployer, "ab").getId()).isEqualTo("ab1");
     for (var ref : List.of("ab2", "bank_whoami")) {
-      assertThatThrownBy(() -> Lookup.service(deployer, ref))
+      assertThatThrownBy(() -> ObjectLookup.service(deployer, ref))
           .hasMessage("service %s not found", ref);
     }
-    assertThatThrownBy(() -> Lookup.service(viewer(), "ab")).hasMessageContaining("ambiguous");
+    assertThatThrownBy(() -> ObjectLookup.service(viewer(), "ab"))
+        .hasMessageContaining("ambiguous");
   }
 
   @Test

@@ -2,7 +2,7 @@ package dev.skein.manager.capacity.pack;
 
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.World;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Cluster;
@@ -40,14 +40,14 @@ final class Fleet {
   Fleet(String... nodes) {
     world.change(
         ChangeSets.create(
-            Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM).build()));
+            Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM).build()));
     query.getHistoryBuilder().setMinHistory(Times.proto(Duration.ofDays(1)));
     for (var name : nodes) {
       world.node(
           name,
           node -> {
             node.getDescriptionBuilder()
-                .setFeatureLevel(Features.PROGRAM)
+                .setFeatureLevel(FeatureLevels.PROGRAM)
                 .addCapabilities(Capability.newBuilder().setName("rsync").setAvailable(true));
             return node;
           });
@@ -139,7 +139,7 @@ final class Fleet {
     var demand =
         new MeasuredDemand(
             List.of("noon", "midnight"), WEEK, replicas, sums, Map.of(), ownLoads, List.of());
-    return UsagePlan.of(world.state(), demand, disks, query.build());
+    return UsageConsolidation.of(world.state(), demand, disks, query.build());
   }
 
   List<String> emptied() {

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.UsageMetric;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Principal;
@@ -243,15 +243,15 @@ class UsageHistoryTest {
       var peaks = new double[] {0, Double.NaN, 0.5, 512, 1, 2, 3, 4, 5, 6, 7, 8};
       var key = random.nextLong();
       var bytes =
-          StepRecord.encode(
+          UsageRecord.encode(
               RetentionTier.HOUR, 0, 1, List.of(new UsageRow(key, 360, values, peaks)));
-      var row = StepRecord.parse(bytes, bytes.length).rows(new long[] {key}).getFirst();
+      var row = UsageRecord.parse(bytes, bytes.length).rows(new long[] {key}).getFirst();
       for (var j = 0; j < values.length; j++) {
         assertThat(row.average()[j]).isCloseTo(values[j], withinPercentage(0.2));
       }
       assertThat(Arrays.toString(row.peak())).isEqualTo(Arrays.toString(peaks));
       bytes[random.nextInt(bytes.length)] ^= (byte) (1 << random.nextInt(8));
-      assertThatThrownBy(() -> StepRecord.parse(bytes, bytes.length))
+      assertThatThrownBy(() -> UsageRecord.parse(bytes, bytes.length))
           .isInstanceOf(IOException.class);
     }
   }
@@ -261,7 +261,7 @@ class UsageHistoryTest {
     var routed = World.replicated("routed", 1);
     routed.addRoutesBuilder().setHost("shop.test");
     var cluster = requireNonNull(world.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()));
+    world.change(ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()));
     world.create(routed).create(inStack("idle", 0)).work().nodes("b");
     var older = NodeStats.newBuilder();
     older.getNodeBuilder().setMemoryBytes(5);

@@ -10,7 +10,7 @@ import dev.skein.manager.image.admission.ImageAdmission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Sha256;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
@@ -43,7 +43,7 @@ class ClusterImagesTest {
   @BeforeEach
   void nodes() {
     for (var name : List.of("a", "b", "c", "d")) {
-      level(name, Features.PROGRAM);
+      level(name, FeatureLevels.PROGRAM);
     }
   }
 

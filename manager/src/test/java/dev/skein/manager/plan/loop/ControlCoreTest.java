@@ -25,8 +25,8 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kinds;
-import dev.skein.state.Limits;
 import dev.skein.state.ObjectChange;
+import dev.skein.state.StateLimits;
 import dev.skein.state.Watch;
 import java.time.Duration;
 import java.time.Instant;
@@ -96,14 +96,14 @@ class ControlCoreTest {
   @Test
   void theChangesOfOneSlotAreSplitWhenTheLogWouldRefuseThem() {
     var merge = new ChangeMerge();
-    for (var i = 0; i <= Limits.CHANGES_PER_SET; i++) {
+    for (var i = 0; i <= StateLimits.CHANGES_PER_SET; i++) {
       var task = Task.newBuilder().setId("t" + i).setServiceId("web").setSlot(1).build();
       merge.add(new ObjectChange<>(Kinds.TASK, task, null));
     }
     assertThat(merge.toSets(NOW))
         .allSatisfy(new InMemoryStore()::commit)
         .flatMap(ChangeSet::getChangesList)
-        .hasSize(Limits.CHANGES_PER_SET + 1);
+        .hasSize(StateLimits.CHANGES_PER_SET + 1);
   }
 
   @Test

@@ -134,7 +134,7 @@ class NaiveRankingTest {
         create(service, "", TaskState.TASK_STATE_PENDING);
       }
       var unlucky = anyNode().getId();
-      for (var i = random.nextInt(NodeUse.FAILURES_MIN + 3); i > 0; i--) {
+      for (var i = random.nextInt(NodeReservations.FAILURES_MIN + 3); i > 0; i--) {
         create(service, unlucky, TaskState.TASK_STATE_FAILED);
       }
     }
@@ -229,7 +229,7 @@ class NaiveRankingTest {
     }
     var chosen = new HashMap<String, String>();
     for (var service : state.services().values()) {
-      var asked = Requirements.of(service);
+      var asked = NodeRequirements.of(service);
       var suitable = uses.stream().filter(use -> asked.refusalOf(use.node) == null).toList();
       for (var task : state.tasksOfService(service.getId())) {
         if (is(task, TaskState.TASK_STATE_PENDING)) {
@@ -284,6 +284,6 @@ class NaiveRankingTest {
         state.tasksOfServiceOnNode(service.getId(), node.getId()).stream()
             .filter(task -> is(task, TaskState.TASK_STATE_FAILED))
             .count();
-    return failures < NodeUse.FAILURES_MIN ? 0 : failures;
+    return failures < NodeReservations.FAILURES_MIN ? 0 : failures;
   }
 }

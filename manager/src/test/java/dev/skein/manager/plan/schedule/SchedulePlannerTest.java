@@ -174,7 +174,7 @@ class SchedulePlannerTest {
 
   @Test
   void aNodeGetsMoreTasksOfAServiceWhenItHasStartedTheLastOnes() {
-    var most = NodeUse.STARTING_MAX;
+    var most = NodeReservations.STARTING_MAX;
     world.nodes("a", "b").create(replicated("web", 5L * most)).settle();
     assertThat(perNode("web")).containsEntry("a", (long) most).containsEntry("b", (long) most);
     assertThat(reason("web"))
@@ -191,7 +191,7 @@ class SchedulePlannerTest {
 
   @Test
   void aRevisionThatNeverStartsDoesNotKeepTheNextOneFromStarting() {
-    var replicas = 2 * NodeUse.STARTING_MAX;
+    var replicas = 2 * NodeReservations.STARTING_MAX;
     world.nodes("a").create(replicated("web", replicas)).workExcept(task -> true);
     var broken = world.service("web").getSpecVersion();
     world
@@ -199,7 +199,7 @@ class SchedulePlannerTest {
             "web",
             spec -> {
               spec.getTaskTemplateBuilder().getContainerSpecBuilder().addCommand("better");
-              spec.getUpdateConfigBuilder().setParallelism(NodeUse.STARTING_MAX);
+              spec.getUpdateConfigBuilder().setParallelism(NodeReservations.STARTING_MAX);
               return spec;
             })
         .workExcept(task -> task.getSpecVersion() == broken && TaskStates.wantsToRun(task));
@@ -299,7 +299,7 @@ class SchedulePlannerTest {
   @Test
   void aNodeWhereAServiceKeepsFailingIsAvoidedForItForAWhile() {
     world.cluster(100).nodes("a", "b", "c").create(replicated("web", 3)).work();
-    for (var failure = 0; failure < NodeUse.FAILURES_MIN; failure++) {
+    for (var failure = 0; failure < NodeReservations.FAILURES_MIN; failure++) {
       world.availability("b", NodeAvailability.NODE_AVAILABILITY_PAUSE);
       world.availability("c", NodeAvailability.NODE_AVAILABILITY_PAUSE);
       world.fail(world.on("web", "a")).passWorking(Duration.ofSeconds(5));
@@ -308,7 +308,7 @@ class SchedulePlannerTest {
     world.availability("c", NodeAvailability.NODE_AVAILABILITY_ACTIVE);
     world.fail(world.on("web", "a")).passWorking(Duration.ofSeconds(5));
     assertThat(perNode("web")).doesNotContainKey("a");
-    world.passWorking(NodeUse.FAILURE_MEMORY).scale("web", 4).work();
+    world.passWorking(NodeReservations.FAILURE_MEMORY).scale("web", 4).work();
     assertThat(perNode("web")).containsEntry("a", 1L);
   }
 

@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
 import dev.skein.manager.route.acme.AcmeServer.Hint;
-import dev.skein.model.Proxies;
+import dev.skein.model.OutboundProxies;
 import dev.skein.proto.v1.AcmeAccount;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.IssuedCertificate;
@@ -53,11 +53,11 @@ class Acme4jServerTest {
     stub.createContext("/", this::serve);
     stub.start();
     var config = AcmeConfig.newBuilder().setDirectory(base + "/dir").build();
-    client = new AcmeClient(config, new Proxies(Map.of()));
+    client = new AcmeClient(config, new OutboundProxies(Map.of()));
     server = new Acme4jServer(client);
     var random = new SecureRandom();
     issued =
-        new RouteIssuer(RouteIssuer.create("c", Simulation.START, random), random)
+        new InternalRouteCa(InternalRouteCa.create("c", Simulation.START, random), random)
             .issue(HOST, Simulation.START)
             .issued(RouteTls.ROUTE_TLS_ACME, base);
     account = AcmeAccount.newBuilder().setKey(issued.getKey()).setUrl(base + "/me").build();

@@ -3,7 +3,7 @@ package dev.skein.manager.route.acme;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.Certificate;
@@ -52,7 +52,7 @@ final class Simulation implements ClusterStore {
   }
 
   Simulation(String... hosts) {
-    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM);
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
     store.commit(ChangeSets.of(now, ChangeSets.create(cluster.build())));
     configure(config -> config.setDirectory("https://ca.test/").setAgreeTerms(true));
     for (var host : hosts) {

@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.manager.member.ca.RouteIssuer;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Change;
@@ -45,7 +45,7 @@ class CertificateReconcilerTest {
     service.getSpecBuilder().setName("s");
     commit(
         ChangeSets.create(
-            Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM).build()),
+            Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM).build()),
         ChangeSets.create(service.build()));
   }
 
@@ -167,7 +167,7 @@ class CertificateReconcilerTest {
 
   @Test
   void aSecretsLatestUsableVersionIsServed() throws Exception {
-    var issuer = new RouteIssuer(RouteIssuer.create("other", now, random), random);
+    var issuer = new InternalRouteCa(InternalRouteCa.create("other", now, random), random);
     ask(route(HOST, RouteTls.ROUTE_TLS_SECRET).toBuilder().setCertificateSecret("own").build());
     settle();
     assertThat(certificate("secret:own").hasIssued()).isFalse();

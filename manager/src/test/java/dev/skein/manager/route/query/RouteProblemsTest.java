@@ -11,7 +11,7 @@ import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Certificate;
@@ -47,12 +47,12 @@ class RouteProblemsTest {
   @BeforeEach
   void aClusterOfOneNode() {
     var node = Node.newBuilder().setId("n");
-    node.getDescriptionBuilder().setHostname("alpha").setFeatureLevel(Features.PROGRAM);
+    node.getDescriptionBuilder().setHostname("alpha").setFeatureLevel(FeatureLevels.PROGRAM);
     node.getStatusBuilder().setState(NodeState.NODE_STATE_READY);
     commit(ChangeSets.create(node.build()));
     commit(
         ChangeSets.create(
-            Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM).build()));
+            Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM).build()));
     configure(config -> config.getAcmeBuilder().setAgreeTerms(true));
   }
 

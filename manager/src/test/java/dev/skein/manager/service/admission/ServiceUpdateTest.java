@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Specs;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
@@ -33,19 +33,19 @@ class ServiceUpdateTest {
   private final InMemoryStore store = new InMemoryStore();
   private final Admission admission = new Admission(List::of, new SecureRandom());
 
-  private Admitted admit(Mutation mutation) throws Rejection {
+  private AdmissionResult admit(Mutation mutation) throws Rejection {
     var admitted = admission.admit(store.state(), mutation);
     store.commit(ChangeSets.of(NOW, admitted.changes()));
     return admitted;
   }
 
-  private Admitted create(ServiceSpec spec) throws Rejection {
+  private AdmissionResult create(ServiceSpec spec) throws Rejection {
     return admit(
         new Mutation.CreateService(
             CreateServiceRequest.newBuilder().setSpec(spec).build(), spec.getName(), NOW));
   }
 
-  private Admitted update(ServiceSpec spec) throws Rejection {
+  private AdmissionResult update(ServiceSpec spec) throws Rejection {
     return admit(
         new Mutation.UpdateService(
             UpdateServiceRequest.newBuilder().setRef(spec.getName()).setSpec(spec).build(), NOW));
@@ -151,15 +151,16 @@ class ServiceUpdateTest {
             NOW,
             ChangeSets.create(Specs.worker("n1", "Alpha")),
             ChangeSets.create(Specs.worker("n2", "alpha"))));
-    assertThat(Lookup.node(store.state(), "alpha").getId()).isEqualTo("n2");
-    assertThat(Lookup.node(store.state(), "Alpha").getId()).isEqualTo("n1");
-    assertThatThrownBy(() -> Lookup.node(store.state(), "ALPHA")).hasMessageContaining("ambiguous");
+    assertThat(ObjectLookup.node(store.state(), "alpha").getId()).isEqualTo("n2");
+    assertThat(ObjectLookup.node(store.state(), "Alpha").getId()).isEqualTo("n1");
+    assertThatThrownBy(() -> ObjectLookup.node(store.state(), "ALPHA"))
+        .hasMessageContaining("ambiguous");
   }
 
   @Test
   void aServiceIsFoundByItsNameInAnyCase() throws Rejection {
     create(Specs.named("Web"));
-    assertThat(Lookup.service(store.state(), "web").getSpec().getName()).isEqualTo("Web");
+    assertThat(ObjectLookup.service(store.state(), "web").getSpec().getName()).isEqualTo("Web");
     admit(new Mutation.RemoveService(RemoveServiceRequest.newBuilder().setRef("wEB").build()));
     assertThat(store.state().serviceByName("Web")).isNull();
   }

@@ -27,7 +27,7 @@ class RecommendationWindowTest {
 
   private long look(Autoscale spec, long present, long recommended) {
     now = now.plus(STEP);
-    return window.decide(spec, present, new Recommendation(recommended, ""), now);
+    return window.decide(spec, present, new ReplicaRecommendation(recommended, ""), now);
   }
 
   @Test
@@ -89,7 +89,7 @@ class RecommendationWindowTest {
         now = now.plus(STEP);
         all.add((long) random.nextInt(1, 5));
         var present = random.nextInt(1, 5);
-        var decided = mine.decide(spec, present, new Recommendation(all.getLast(), ""), now);
+        var decided = mine.decide(spec, present, new ReplicaRecommendation(all.getLast(), ""), now);
         assertThat(decided).as("%s after %s", spec, all).isEqualTo(expected(spec, present, all));
       }
       now = now.plus(RecommendationWindow.GAP_MAX.multipliedBy(2));

@@ -29,7 +29,7 @@ class TemplateTest {
   private static String expanded(String text, Task task) {
     var spec =
         TaskSpec.newBuilder().setContainerSpec(ContainerSpec.newBuilder().addArgs(text)).build();
-    return TaskTemplates.expanded(spec, SERVICE, World.aNode("n1"), task)
+    return TemplateExpander.expanded(spec, SERVICE, World.aNode("n1"), task)
         .getContainerSpec()
         .getArgs(0);
   }
@@ -83,7 +83,7 @@ class TemplateTest {
                     .setUser("{{.Task.ID}}"))
             .build();
     var expanded =
-        TaskTemplates.expanded(spec, SERVICE, World.aNode("n1"), TASK).getContainerSpec();
+        TemplateExpander.expanded(spec, SERVICE, World.aNode("n1"), TASK).getContainerSpec();
     assertThat(expanded.getCommandList()).containsExactly("/bin/web");
     assertThat(expanded.getEnvList()).containsExactly("SLOT=3");
     assertThat(expanded.getHostname()).isEqualTo("web-3");
@@ -106,7 +106,7 @@ class TemplateTest {
       })
   void aWrongPlaceholderIsPointedAt(String text, String problem, int offset) {
     var spec = ContainerSpec.newBuilder().addArgs(text).build();
-    assertThatThrownBy(() -> TaskTemplates.check(spec, Map.of()))
+    assertThatThrownBy(() -> TemplateExpander.check(spec, Map.of()))
         .hasMessageContaining(problem)
         .hasMessageEndingWith("\n  " + " ".repeat(offset) + "^");
   }
@@ -115,11 +115,12 @@ class TemplateTest {
   void whatWouldBecomeTooLongIsRefused() throws Exception {
     var labels = Map.of("big", "x".repeat(4_096));
     var spec = ContainerSpec.newBuilder();
-    for (var i = 0; i < TaskTemplates.EXPANDED_MAX / 4_096; i++) {
+    for (var i = 0; i < TemplateExpander.EXPANDED_MAX / 4_096; i++) {
       spec.addArgs("{{.Service.Labels.big}}");
     }
-    TaskTemplates.check(spec.build(), labels);
-    assertThatThrownBy(() -> TaskTemplates.check(spec.addArgs("{{.Service.ID}}").build(), labels))
+    TemplateExpander.check(spec.build(), labels);
+    assertThatThrownBy(
+            () -> TemplateExpander.check(spec.addArgs("{{.Service.ID}}").build(), labels))
         .hasMessageContaining("longer than");
   }
 }

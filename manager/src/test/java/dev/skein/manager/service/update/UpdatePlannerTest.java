@@ -22,7 +22,7 @@ import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpdateStatus;
-import dev.skein.state.Revisions;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -426,7 +426,7 @@ class UpdatePlannerTest {
   void revisionsAreKeptAsLongAsATaskRunsThem() {
     world.cluster(0).nodes("a").create(replicated("web", 2)).work().newArgs("web", "new").settle();
     var old = world.at("web", 1).getFirst();
-    assertThat(Revisions.find(world.service("web"), old.getSpecVersion())).isNotNull();
+    assertThat(SpecRevisions.find(world.service("web"), old.getSpecVersion())).isNotNull();
     world.passWorking(Duration.ofMinutes(1));
     assertThat(world.service("web").getRevisionsCount()).isZero();
   }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.manager.session.feed.AssignmentBuilder;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ChangeSets;
@@ -22,7 +22,7 @@ class AssignmentTest {
   @Test
   void onlyAContainerWithoutLogOptionsGetsTheClusters() {
     var cluster = requireNonNull(world.cluster(5).state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()));
+    world.change(ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()));
     cluster = requireNonNull(world.state().cluster()).toBuilder();
     cluster.getSpecBuilder().getTaskDefaultsBuilder().setLogDriver(SMALL);
     world.change(ChangeSets.update(cluster.build()));

@@ -18,7 +18,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.session.feed.ReportSanitizer;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
@@ -170,7 +170,7 @@ final class DispatcherCoreTest {
     var cluster =
         Objects.requireNonNull(world.store.state().cluster()).toBuilder()
             .clearUpgrade()
-            .setFeatureLevel(Features.PROGRAM);
+            .setFeatureLevel(FeatureLevels.PROGRAM);
     world.change(ChangeSets.update(cluster.build()).toBuilder());
     cluster.setVersion(Objects.requireNonNull(world.store.state().cluster()).getVersion());
     cluster
@@ -202,7 +202,8 @@ final class DispatcherCoreTest {
   @Test
   void aNodeThatShutsDownIsUpWhileItsTasksStopAndDownAtOnceAfterwards() {
     var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()).toBuilder());
+    world.change(
+        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
     var session = world.open("n1");
     world.receive(session, shutdown());
     world.pass(PERIOD.multipliedBy(10), session);
@@ -275,7 +276,8 @@ final class DispatcherCoreTest {
   void afterARestoreItsNodesGetTheTimeToRejoin() {
     var at = Times.timestamp(DispatchWorld.START.minusSeconds(1));
     var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()).toBuilder());
+    world.change(
+        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
     cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
     cluster.getRestorationBuilder().setRestoredAt(at).getRejoinWithinBuilder().setSeconds(60);
     world.change(ChangeSets.update(cluster.build()).toBuilder());
@@ -874,11 +876,12 @@ final class DispatcherCoreTest {
   @Test
   void anOlderNodeLearnsOfNoPortWithAnAddressButOfItsEndpoints() {
     var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()).toBuilder());
+    world.change(
+        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
     world.service("local", ingress(5432).toBuilder().setHostAddr("127.0.0.1").build());
     world.task("t1", "local", "n1", TASK_STATE_RUNNING);
     var hello = AgentHello.newBuilder().setAddr("10.0.0.1");
-    hello.getDescriptionBuilder().setFeatureLevel(Features.PROGRAM);
+    hello.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
     var current = firstService(world.open("n1", hello));
     assertThat(current.getPortsList()).hasSize(1);
     var older = firstService(world.open("n2"));

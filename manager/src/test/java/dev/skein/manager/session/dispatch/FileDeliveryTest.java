@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -24,7 +24,8 @@ final class FileDeliveryTest {
   @BeforeEach
   void twoNodes() {
     world.change(
-        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM).build())
+        ChangeSets.create(
+            Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM).build())
             .toBuilder());
     world.node("n1", NodeState.NODE_STATE_READY);
     world.node("n2", NodeState.NODE_STATE_READY);

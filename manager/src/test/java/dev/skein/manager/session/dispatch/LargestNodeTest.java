@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.proto.v1.NodeDescription;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import org.junit.jupiter.api.Test;
 
 /// A plan that is too large for the log ends every leader, so no worker may be able to cause one.
@@ -38,6 +38,6 @@ final class LargestNodeTest {
     var node = requireNonNull(world.state().node("n1"));
     assertThat(node.getContainerAttachmentsList()).isNotEmpty();
     assertThat(node.getSerializedSize())
-        .isLessThan(Limits.BYTES_PER_OBJECT - SPEC_AND_CLAIMS_BYTES);
+        .isLessThan(StateLimits.BYTES_PER_OBJECT - SPEC_AND_CLAIMS_BYTES);
   }
 }

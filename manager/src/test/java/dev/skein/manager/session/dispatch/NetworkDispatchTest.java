@@ -3,7 +3,7 @@ package dev.skein.manager.session.dispatch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
@@ -68,7 +68,8 @@ class NetworkDispatchTest {
 
   private static void upgrade(DispatchWorld world) {
     var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()).toBuilder());
+    world.change(
+        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
   }
 
   private long open(String node) {

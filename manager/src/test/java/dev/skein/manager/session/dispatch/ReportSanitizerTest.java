@@ -24,7 +24,7 @@ import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.proto.v1.TaskStatus;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -100,7 +100,7 @@ final class ReportSanitizerTest {
     var taken = new NodeReportSanitizer(intake).description(told.build());
 
     assertThat(intake.remarks()).contains(remark).hasSizeLessThan(1_000);
-    assertThat(taken.getSerializedSize()).isLessThan(Limits.BYTES_PER_OBJECT / 2);
+    assertThat(taken.getSerializedSize()).isLessThan(StateLimits.BYTES_PER_OBJECT / 2);
     assertThat(taken.toString()).doesNotContain("\\033");
     assertThat(taken.getPlatform().getArchitecture()).startsWith("x");
     var again = new ReportSanitizer();
@@ -119,7 +119,7 @@ final class ReportSanitizerTest {
     }
 
     assertThat(new NodeReportSanitizer(intake).description(told.build()).getSerializedSize())
-        .isLessThan(Limits.BYTES_PER_OBJECT);
+        .isLessThan(StateLimits.BYTES_PER_OBJECT);
   }
 
   static Stream<Arguments> statusesBeyondTheLimits() {
@@ -216,7 +216,7 @@ final class ReportSanitizerTest {
             TaskStats.newBuilder().setTaskId("own").setNanoCpus(ReportSanitizer.AMOUNT).build());
     assertThat(taken.getServicesList())
         .containsExactly(ServiceTraffic.newBuilder().setServiceId("web").build());
-    assertThat(ReportSanitizer.AMOUNT * Limits.NODES / Limits.NODES)
+    assertThat(ReportSanitizer.AMOUNT * StateLimits.NODES / StateLimits.NODES)
         .isEqualTo(ReportSanitizer.AMOUNT);
   }
 

@@ -13,7 +13,7 @@ import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.AssignmentBuilder;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.RouteText;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.Cluster;
@@ -29,7 +29,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.state.ChangeSets;
-import dev.skein.state.Limits;
+import dev.skein.state.StateLimits;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -41,7 +41,7 @@ class RouteDispatchTest {
   private final DispatchWorld world = new DispatchWorld();
 
   RouteDispatchTest() {
-    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM);
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
     world.change(ChangeSets.create(cluster.build()).toBuilder());
     world.node("n1", NodeState.NODE_STATE_READY);
     world.node("n2", NodeState.NODE_STATE_READY);
@@ -156,7 +156,7 @@ class RouteDispatchTest {
 
   @Test
   void theRouteOfTheApiPassesTlsThroughToTheManagers() throws Rejection {
-    var session = open("n1", Features.PROGRAM);
+    var session = open("n1", FeatureLevels.PROGRAM);
     setApi(7443, "skein.test", "fd00::9");
     assertThat(table(session).getEndpointsList()).isEmpty();
 
@@ -203,7 +203,7 @@ class RouteDispatchTest {
     var state = world.store.state();
     assertThat(AssignmentBuilder.ports(state, requireNonNull(state.task("t1"))))
         .containsExactly(RoutePorts.of(80));
-    assertThat(table(open("n1", Features.PROGRAM)).getEndpoints(0).getPortsList())
+    assertThat(table(open("n1", FeatureLevels.PROGRAM)).getEndpoints(0).getPortsList())
         .containsExactly(DispatchWorld.ingress(30_000).toBuilder().setTargetPort(81).build());
   }
 
@@ -211,7 +211,7 @@ class RouteDispatchTest {
   void onlyServingNodesGetRoutesAndAllGetEndpoints() throws Rejection {
     create(spec("a", "shop.test:80"));
     world.task("t1", "a", "n1", TaskState.TASK_STATE_RUNNING);
-    var present = open("n1", Features.PROGRAM);
+    var present = open("n1", FeatureLevels.PROGRAM);
     var old = open("n2", Feature.FEATURE_OPERATIONS_VALUE);
     assertThat(table(present).getRoutesCount()).isOne();
     assertThat(table(old).getRoutesList()).isEmpty();
@@ -231,7 +231,7 @@ class RouteDispatchTest {
   @Test
   void aServiceAndTheClusterHaveALimitOfRoutes() throws Rejection {
     assertThatThrownBy(() -> create(many("large", 501))).hasMessageContainingAll("routes", "500");
-    for (var i = 0; i < Limits.ROUTES / 500; i++) {
+    for (var i = 0; i < StateLimits.ROUTES / 500; i++) {
       create(many("s" + i, 500));
     }
     assertThatThrownBy(() -> create(many("more", 1))).hasMessageContaining("may have 10000 routes");
@@ -257,7 +257,7 @@ class RouteDispatchTest {
     setLevel(Feature.FEATURE_OPERATIONS_VALUE);
     var labelled = spec("a").putLabels("skein.route", "a.test:80").putLabels("skein.route.x", "?");
     create(labelled);
-    setLevel(Features.PROGRAM);
+    setLevel(FeatureLevels.PROGRAM);
     assertThat(update(labelled.putLabels("skein.router", "?")).getSpec().getRoutesList()).isEmpty();
     assertThatThrownBy(() -> update(labelled.clone().putLabels("skein.route.x", "??")))
         .hasMessageStartingWith("label skein.route.x: invalid host");
@@ -271,7 +271,7 @@ class RouteDispatchTest {
     spec.getAutoscaleBuilder().setMin(0).setMax(3).setTargetRps(10);
     spec.getTaskTemplateBuilder().getContainerSpecBuilder().getHealthcheckBuilder().addTest("TCP");
     create(spec);
-    assertThat(table(open("n1", Features.PROGRAM)).hasHoldTime()).isTrue();
+    assertThat(table(open("n1", FeatureLevels.PROGRAM)).hasHoldTime()).isTrue();
     assertThatThrownBy(() -> update(spec.clearRoutes())).hasMessageContaining("add a route");
   }
 

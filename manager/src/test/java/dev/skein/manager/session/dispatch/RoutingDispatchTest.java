@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Certificate;
@@ -40,7 +40,8 @@ class RoutingDispatchTest {
   @BeforeEach
   void begin() {
     world.change(
-        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM).build())
+        ChangeSets.create(
+            Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM).build())
             .toBuilder());
     world.node("n1", NodeState.NODE_STATE_READY);
     world.node("n2", NodeState.NODE_STATE_READY);
@@ -48,7 +49,7 @@ class RoutingDispatchTest {
   }
 
   private long open(String node) {
-    var description = NodeDescription.newBuilder().setFeatureLevel(Features.PROGRAM);
+    var description = NodeDescription.newBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
     return world.open(
         node,
         AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(node)).setDescription(description));
@@ -179,7 +180,7 @@ class RoutingDispatchTest {
   void aHostKeepsACertificateWhileItsSourceChanges() {
     var random = new SecureRandom();
     var own =
-        new RouteIssuer(RouteIssuer.create("c", world.now, random), random)
+        new InternalRouteCa(InternalRouteCa.create("c", world.now, random), random)
             .issue("a.example.com", world.now)
             .issued(RouteTls.ROUTE_TLS_SECRET, "");
     secret("own", own.getKey() + own.getChain());

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.image.state.ImageReferences;
-import dev.skein.manager.mutation.Admitted;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
@@ -44,11 +44,11 @@ class DiskWarningsTest {
     return spec;
   }
 
-  private Admitted admit(Mutation mutation) throws Rejection {
+  private AdmissionResult admit(Mutation mutation) throws Rejection {
     return new Admission(List::of, new SecureRandom()).admit(world.state(), mutation);
   }
 
-  private Admitted update(ServiceSpec.Builder spec) throws Rejection {
+  private AdmissionResult update(ServiceSpec.Builder spec) throws Rejection {
     var request = UpdateServiceRequest.newBuilder().setRef("erp").setSpec(spec);
     return admit(new Mutation.UpdateService(request.build(), world.now()));
   }

@@ -10,7 +10,7 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Firmware;
@@ -87,7 +87,9 @@ class VmRulesTest {
             name,
             node -> {
               var description =
-                  node.getDescriptionBuilder().setFeatureLevel(Features.PROGRAM).setVm(support);
+                  node.getDescriptionBuilder()
+                      .setFeatureLevel(FeatureLevels.PROGRAM)
+                      .setVm(support);
               description.addCapabilitiesBuilder().setName("vm").setAvailable(true);
               description.getResourcesBuilder().setMemoryBytes(memoryBytes);
               return node;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.volume.plan.BackupPlanner;
+import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -39,7 +39,8 @@ class RestorePlanTest {
   /// Adds the snapshots `VOLUME@N` of a volume's group.
   private void backUp(String node, String volume, String swarm) {
     var group = VolumeGroup.of(world.state(), node, volume);
-    var job = BackupPlanner.draft(world.state(), group, VolumeBackupConfig.getDefaultInstance());
+    var job =
+        VolumeBackupPlanner.draft(world.state(), group, VolumeBackupConfig.getDefaultInstance());
     ids++;
     for (var snapshot : job.getSnapshotsBuilderList()) {
       snapshot.setId(snapshot.getVolume() + "@" + ids).setSwarm(swarm).setRepository("nas");

@@ -155,7 +155,7 @@ class NodeEvacuationTest {
       assertThat(job().getTargetNodeId()).isEqualTo(target);
       fail("no room");
       assertThat(jobs()).isEmpty();
-      world.passWorking(DrainPlanner.PAUSE);
+      world.passWorking(DrainMovePlanner.PAUSE);
     }
     assertThat(jobs()).isEmpty();
     assertThat(drain(true)).singleElement().asString().endsWith("its move has failed: no room");
@@ -283,7 +283,7 @@ class NodeEvacuationTest {
     step(job());
     fail("no room");
     assertThat(running("db")).isEmpty();
-    world.passWorking(DrainPlanner.PAUSE);
+    world.passWorking(DrainMovePlanner.PAUSE);
     assertThat(running("db")).containsExactly("z");
     finish();
     assertThat(running("db")).containsExactly("a");

@@ -9,7 +9,7 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.ServiceSpec;
@@ -38,7 +38,7 @@ public final class VmWorld {
     world.node(
         name,
         node -> {
-          var description = node.getDescriptionBuilder().setFeatureLevel(Features.PROGRAM);
+          var description = node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
           description.clearCapabilities().addCapabilitiesBuilder().setName("vm").setAvailable(true);
           edit.accept(
               description

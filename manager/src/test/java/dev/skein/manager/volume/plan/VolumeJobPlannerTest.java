@@ -18,7 +18,7 @@ import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.volume.state.ClaimHolders;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.proto.v1.BackupConsistency;
@@ -33,8 +33,8 @@ import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
-import dev.skein.state.Backup;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.Kinds;
 import java.io.IOException;
 import java.time.Duration;
@@ -102,7 +102,7 @@ class VolumeJobPlannerTest {
   }
 
   private List<String> owners() {
-    return ClaimHolders.of(world.state()).stream()
+    return VolumeClaimHolders.of(world.state()).stream()
         .filter(node -> node.getVolumeClaimsCount() > 0)
         .map(Node::getId)
         .toList();
@@ -339,7 +339,7 @@ class VolumeJobPlannerTest {
   }
 
   private List<VolumeJob> restoredOn(String hostname) throws IOException {
-    var backup = Backup.of(world.state(), world.now());
+    var backup = ClusterBackup.of(world.state(), world.now());
     var self = World.aNode(hostname).toBuilder().setId("manager");
     self.getManagerStatusBuilder().setAddr("10.0.0.1:2377");
     var cluster = Objects.requireNonNull(world.state().cluster()).toBuilder();

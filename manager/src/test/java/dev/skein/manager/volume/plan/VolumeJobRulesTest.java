@@ -71,7 +71,7 @@ class VolumeJobRulesTest {
           return node;
         });
     var two = VolumeGroup.of(world.state(), "z", "two");
-    assertThat(new VolumeTargets(world.state()).best(two, VOLUME_JOB_TYPE_MOVE, _ -> true))
+    assertThat(new MoveTargets(world.state()).best(two, VOLUME_JOB_TYPE_MOVE, _ -> true))
         .extracting(Node::getId)
         .isEqualTo("small");
 

@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.Features;
+import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.MountType;
@@ -23,7 +23,7 @@ public final class VolumeWorld {
   public static World create(String node) {
     var world = new World();
     join(world, node);
-    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM);
+    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
     cluster.getSpecBuilder().getOrchestrationBuilder().setTaskHistoryRetentionLimit(5);
     world.change(ChangeSets.create(cluster.build()));
     return world;
@@ -34,7 +34,7 @@ public final class VolumeWorld {
         name,
         node -> {
           node.getDescriptionBuilder()
-              .setFeatureLevel(Features.PROGRAM)
+              .setFeatureLevel(FeatureLevels.PROGRAM)
               .addCapabilities(Capability.newBuilder().setName("rsync").setAvailable(true))
               .addCapabilities(Capability.newBuilder().setName("restic").setAvailable(true));
           return node;

@@ -11,7 +11,7 @@ import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeWorld;
-import dev.skein.manager.volume.state.BackupStates;
+import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
@@ -63,14 +63,14 @@ class VolumeProblemsTest {
   }
 
   private List<String> bad() {
-    var states = new BackupStates(world.state(), world.now());
+    var states = new VolumeBackupStates(world.state(), world.now());
     var texts = problems().badBackups(states.all());
     assertThat(problems().badBackups(states.bad())).isEqualTo(texts);
     return texts;
   }
 
   private List<String> missing() {
-    return problems().missingBackups(new BackupStates(world.state(), world.now()).all());
+    return problems().missingBackups(new VolumeBackupStates(world.state(), world.now()).all());
   }
 
   /// Those that are not 0.

@@ -10,8 +10,8 @@ import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.Convergence;
-import dev.skein.manager.volume.plan.ClaimPlanner;
-import dev.skein.model.Features;
+import dev.skein.manager.volume.plan.VolumeClaimPlanner;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ConvergenceRequest;
@@ -58,7 +58,7 @@ class VolumeLocatorTest {
         name,
         node ->
             node.setDescription(
-                node.getDescription().toBuilder().setFeatureLevel(Features.PROGRAM)));
+                node.getDescription().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM)));
   }
 
   /// The node of a replica once all is done; "" if it waits.
@@ -73,7 +73,7 @@ class VolumeLocatorTest {
   @BeforeEach
   void start() {
     join("z");
-    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM);
+    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
     cluster.getSpecBuilder().getOrchestrationBuilder().setTaskHistoryRetentionLimit(0);
     world.change(ChangeSets.create(cluster.build()));
     world.create(stateful("db", "data")).create(World.replicated("load", 3)).work();
@@ -394,7 +394,7 @@ class VolumeLocatorTest {
         VolumeClaim.newBuilder()
             .setService("gone")
             .addSlots(1)
-            .setVolume("v".repeat(ClaimPlanner.BYTES_PER_NODE - 30));
+            .setVolume("v".repeat(VolumeClaimPlanner.BYTES_PER_NODE - 30));
     world
         .node("z", node -> node.addVolumeClaims(old))
         .drain("a")

@@ -105,7 +105,7 @@ record SocketProbe(Namespace from, LongSupplier nanoTime) {
   private static TaskEvent.Probed failed(String what, Duration timeout, IOException e) {
     var why =
         e instanceof SocketTimeoutException
-            ? "no answer within " + Prober.text(timeout)
+            ? "no answer within " + HealthProber.text(timeout)
             : String.valueOf(e.getMessage());
     return new TaskEvent.Probed(false, what + ": " + why);
   }

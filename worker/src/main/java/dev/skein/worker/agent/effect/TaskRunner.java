@@ -4,7 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.model.Defaults;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskImages;
-import dev.skein.overlay.Attachment;
+import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.PublishMode;
@@ -14,12 +14,12 @@ import dev.skein.proto.v1.TaskStatus;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.WorkerTask;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.secret.TaskFiles;
+import dev.skein.worker.secret.TaskSecrets;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -63,8 +63,8 @@ public final class TaskRunner {
   private final TaskNetwork network;
   private final String hostname;
   private final Executor blocking;
-  private final Prober prober;
-  private final TaskFiles files;
+  private final HealthProber prober;
+  private final TaskSecrets files;
   private final MigrationTracker migrations;
   private final BiConsumer<String, TaskEvent> events;
   private final List<RunningTask> found = new ArrayList<>();
@@ -85,7 +85,7 @@ public final class TaskRunner {
   ///
   /// @param attached null if the task is attached only at its start
   private record Ready(
-      TaskSpec spec, TaskRuntime.Prepared prepared, @Nullable Attachment attached) {}
+      TaskSpec spec, TaskRuntime.Prepared prepared, @Nullable TaskAddressAndPorts attached) {}
 
   /// What was found running: the task as far as the runtime's own notes tell, and its process.
   public record Adopted(WorkerTask task, TaskEvent.Started started) {}
@@ -99,8 +99,8 @@ public final class TaskRunner {
       TaskNetwork network,
       String hostname,
       Executor blocking,
-      Prober prober,
-      TaskFiles files,
+      HealthProber prober,
+      TaskSecrets files,
       MigrationTracker migrations,
       Timeouts timeouts,
       BiConsumer<String, TaskEvent> events) {
@@ -272,11 +272,11 @@ public final class TaskRunner {
     }
   }
 
-  private Attachment attach(WorkerTask task, RuntimeKind kind) throws IOException {
+  private TaskAddressAndPorts attach(WorkerTask task, RuntimeKind kind) throws IOException {
     // The runtime puts a joiner into its owner's namespace.
     return task.assignment().getTask().getNamespaceOwners().getNetwork().isEmpty()
         ? network.attach(TaskSpecs.attachRequest(task, kind))
-        : new Attachment("0.0.0.0", List.of());
+        : new TaskAddressAndPorts("0.0.0.0", List.of());
   }
 
   /// Takes the ports back of a task that runs no more, or never will.
@@ -295,7 +295,7 @@ public final class TaskRunner {
     var _ = running.exit().thenAccept(exit -> ended(running.id(), exit));
   }
 
-  private void ended(String taskId, ExitStatus exit) {
+  private void ended(String taskId, TaskExit exit) {
     detach(taskId);
     events.accept(taskId, TaskEvent.Exited.of(exit));
   }

@@ -1,13 +1,13 @@
 package dev.skein.worker.agent.effect;
 
 import com.google.protobuf.ByteString;
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
 import dev.skein.model.Networks;
 import dev.skein.model.RuntimeKind;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.AttachRequest.Mode;
-import dev.skein.overlay.Attachment;
+import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.proto.v1.Guest;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.ContainerOptions;
@@ -49,7 +49,7 @@ final class TaskSpecs {
         container.getUser().isEmpty() ? null : container.getUser(),
         stopSignal(task),
         task.stopGrace(),
-        new Limits(limits.getNanoCpus(), limits.getMemoryBytes(), limits.getPids()),
+        new CgroupLimits(limits.getNanoCpus(), limits.getMemoryBytes(), limits.getPids()),
         ByteString.EMPTY,
         runtime.hasImage()
             ? new ContainerOptions(container, task.spec().getLogDriver(), task.spec().getVm())
@@ -95,7 +95,7 @@ final class TaskSpecs {
   /// the task was given, for the next agent.
   ///
   /// @param spec from [#of]; its variables win over the network's
-  static StartResources provisions(WorkerTask task, TaskSpec spec, Attachment attached) {
+  static StartResources provisions(WorkerTask task, TaskSpec spec, TaskAddressAndPorts attached) {
     var namespace = attached.namespace();
     var variables = new LinkedHashMap<>(attached.environment());
     variables.keySet().removeAll(spec.env().keySet());

@@ -208,7 +208,7 @@ final class LogPublication {
 
   /// Sends the lines of all tasks in order of time.
   private void merge() {
-    var logs = new PriorityQueue<>(Comparator.comparing(TaskLines::at));
+    var logs = new PriorityQueue<>(Comparator.comparing(TaskLogCursor::at));
     for (var taskId : subscription.getTaskIdsList()) {
       read(taskId, () -> addIfMore(logs, open(taskId)));
     }
@@ -224,7 +224,7 @@ final class LogPublication {
     subscription.getTaskIdsList().forEach(this::end);
   }
 
-  private void addIfMore(PriorityQueue<TaskLines> logs, @Nullable TaskLines log)
+  private void addIfMore(PriorityQueue<TaskLogCursor> logs, @Nullable TaskLogCursor log)
       throws IOException, InterruptedException {
     if (log == null) {
       return;
@@ -248,13 +248,13 @@ final class LogPublication {
     }
   }
 
-  private @Nullable TaskLines open(String taskId) throws IOException {
+  private @Nullable TaskLogCursor open(String taskId) throws IOException {
     var reader = reader(taskId);
     if (reader == null) {
       return null;
     }
     readers.put(taskId, reader);
-    return new TaskLines(taskId, nodeId, reader);
+    return new TaskLogCursor(taskId, nodeId, reader);
   }
 
   private void end(String taskId) {

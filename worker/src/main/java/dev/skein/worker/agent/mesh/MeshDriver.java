@@ -34,7 +34,7 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
   private volatile @Nullable List<MeshService> applied;
   private volatile CompletableFuture<Void> settled = CompletableFuture.completedFuture(null);
   private Map<?, String> failed = Map.of();
-  private Map<MeshService, EndpointTables> converted = Map.of();
+  private Map<MeshService, MeshTableConverter> converted = Map.of();
 
   /// @param done is shared with the tables that this one has replaced
   private record Pending(List<MeshService> table, CompletableFuture<Void> done) {}
@@ -100,14 +100,14 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
   }
 
   /// Converts only the services that differ from the last table's.
-  private EndpointTables convert(List<MeshService> services) {
-    var next = new LinkedHashMap<MeshService, EndpointTables>();
+  private MeshTableConverter convert(List<MeshService> services) {
+    var next = new LinkedHashMap<MeshService, MeshTableConverter>();
     for (var service : services) {
       var known = converted.get(service);
-      next.put(service, known == null ? EndpointTables.of(service) : known);
+      next.put(service, known == null ? MeshTableConverter.of(service) : known);
     }
     converted = next;
-    return EndpointTables.join(next.values());
+    return MeshTableConverter.join(next.values());
   }
 
   private void warn(MeshStatus status) {

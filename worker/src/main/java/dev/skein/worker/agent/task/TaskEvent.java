@@ -4,8 +4,8 @@ import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.VmStatus;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.TaskExit;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -69,7 +69,7 @@ public sealed interface TaskEvent {
       this(code, reason, false);
     }
 
-    public static Exited of(ExitStatus exit) {
+    public static Exited of(TaskExit exit) {
       return new Exited(exit.code(), exit.success() ? "" : exit.message(), exit.oomKilled());
     }
   }

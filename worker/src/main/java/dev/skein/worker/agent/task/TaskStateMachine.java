@@ -7,7 +7,7 @@ import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.health.TaskHealth;
 import dev.skein.worker.agent.task.WorkerTask.Operation;
-import dev.skein.worker.runtime.ExitStatus;
+import dev.skein.worker.runtime.TaskExit;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -259,7 +259,7 @@ public final class TaskStateMachine {
     var status = task.status().toBuilder();
     status.getContainerStatusBuilder().setExitCode(exit.code());
     var withCode = task.withStatus(status.build());
-    var memory = exit.oomKilled() ? ExitStatus.OUT_OF_MEMORY : "";
+    var memory = exit.oomKilled() ? TaskExit.OUT_OF_MEMORY : "";
     if (task.isUnwanted()) {
       return move(withCode, TaskState.TASK_STATE_SHUTDOWN, "shutdown", memory, now);
     }

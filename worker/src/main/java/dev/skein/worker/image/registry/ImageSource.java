@@ -12,10 +12,10 @@ public interface ImageSource {
   }
 
   /// The manifest or index of a tag or digest.
-  <T> T manifest(String reference, Registry.Reader<T> reader) throws IOException;
+  <T> T manifest(String reference, RegistryClient.Reader<T> reader) throws IOException;
 
   /// An image's configuration.
-  <T> T config(Blob config, Registry.Reader<T> reader) throws IOException;
+  <T> T config(Blob config, RegistryClient.Reader<T> reader) throws IOException;
 
   /// A layer from `offset` on. The caller checks its digest.
   InputStream layer(Blob layer, long offset) throws IOException;

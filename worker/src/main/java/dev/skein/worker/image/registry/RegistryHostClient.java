@@ -1,7 +1,7 @@
 package dev.skein.worker.image.registry;
 
 import dev.skein.model.ImageName;
-import dev.skein.model.Proxies;
+import dev.skein.model.OutboundProxies;
 import dev.skein.model.RegistryAuths;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;
@@ -24,7 +24,10 @@ final class RegistryHostClient implements AutoCloseable {
   /// @param image has no repository if only a login is to be checked
   /// @param logins to try in turn
   RegistryHostClient(
-      RegistryHost host, ImageName image, Proxies proxies, Supplier<List<RegistryAuth>> logins) {
+      RegistryHost host,
+      ImageName image,
+      OutboundProxies proxies,
+      Supplier<List<RegistryAuth>> logins) {
     this.host = host;
     this.image = image;
     this.transport = new RegistryTransport(host, proxies, SystemDefaultDnsResolver.INSTANCE);

@@ -1,6 +1,6 @@
 package dev.skein.worker.image.registry;
 
-import dev.skein.model.Proxies;
+import dev.skein.model.OutboundProxies;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -63,7 +63,7 @@ final class RegistryTransport implements AutoCloseable {
 
   private final CloseableHttpClient client;
 
-  RegistryTransport(RegistryHost host, Proxies proxies, DnsResolver resolver) {
+  RegistryTransport(RegistryHost host, OutboundProxies proxies, DnsResolver resolver) {
     var limits =
         Http1Config.custom().setMaxLineLength(HEADER_BYTES_MAX).setMaxHeaderCount(HEADERS_MAX);
     var connections =
@@ -108,9 +108,9 @@ final class RegistryTransport implements AutoCloseable {
   }
 
   private static final class Routes extends DefaultRoutePlanner {
-    private final Proxies proxies;
+    private final OutboundProxies proxies;
 
-    Routes(Proxies proxies) {
+    Routes(OutboundProxies proxies) {
       super(null);
       this.proxies = proxies;
     }

@@ -9,7 +9,7 @@ import dev.skein.host.oci.SpoolFiles;
 import dev.skein.model.ImageName;
 import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.image.registry.ImageSource;
-import dev.skein.worker.image.registry.Registry;
+import dev.skein.worker.image.registry.RegistryClient;
 import dev.skein.worker.image.store.ImageRecords;
 import dev.skein.worker.image.store.Manifests;
 import dev.skein.worker.image.store.RemoteImage;
@@ -34,15 +34,16 @@ public record ImageArchives(ContainerRuntime runtime) implements NodeImages {
 
   private record Loaded(PackedImage image) implements ImageSource {
     @Override
-    public <T> T manifest(String digest, Registry.Reader<T> reader) throws IOException {
+    public <T> T manifest(String digest, RegistryClient.Reader<T> reader) throws IOException {
       var blob = blob(digest);
       try (var document = blob.content().open()) {
-        return reader.read(document.readNBytes(Registry.DOCUMENT_BYTES_MAX), blob.mediaType());
+        return reader.read(
+            document.readNBytes(RegistryClient.DOCUMENT_BYTES_MAX), blob.mediaType());
       }
     }
 
     @Override
-    public <T> T config(dev.skein.proto.v1.Blob config, Registry.Reader<T> reader)
+    public <T> T config(dev.skein.proto.v1.Blob config, RegistryClient.Reader<T> reader)
         throws IOException {
       return manifest(config.getDigest(), reader);
     }

@@ -119,7 +119,7 @@ public final class ImageRecords {
     var top = content.read(digest);
     var missing = new ArrayList<ContainerdException>();
     var search =
-        new IndexSearch(
+        new PlatformSelector(
             name,
             inner -> {
               try {

@@ -7,9 +7,9 @@ import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.containerd.Containerd;
 import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.image.registry.ImageSource;
-import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.image.registry.RegistryConfig;
 import dev.skein.worker.transfer.ClusterImageSource;
-import dev.skein.worker.transfer.Transfers;
+import dev.skein.worker.transfer.NodeTransfers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -41,8 +41,8 @@ public final class ImageStore {
 
   private final Containerd containerd;
   private final ImageRecords records;
-  private final Registries registries;
-  private final @Nullable Transfers transfers;
+  private final RegistryConfig registries;
+  private final @Nullable NodeTransfers transfers;
   private final InstantSource clock;
   private final Map<String, Pull> pulls = new ConcurrentHashMap<>();
   private final AtomicLong leases = new AtomicLong();
@@ -50,8 +50,8 @@ public final class ImageStore {
   /// @param transfers null outside a swarm
   public ImageStore(
       Containerd containerd,
-      Registries registries,
-      @Nullable Transfers transfers,
+      RegistryConfig registries,
+      @Nullable NodeTransfers transfers,
       InstantSource clock) {
     this.transfers = transfers;
     this.containerd = containerd;

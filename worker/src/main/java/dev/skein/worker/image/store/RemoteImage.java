@@ -8,7 +8,7 @@ import dev.skein.model.ImageName;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.ResolvedImage;
 import dev.skein.worker.image.registry.ImageSource;
-import dev.skein.worker.image.registry.Registry;
+import dev.skein.worker.image.registry.RegistryClient;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -28,7 +28,7 @@ public record RemoteImage(ImageName name, ImageSource source) {
   public List<Document> path(Document top) throws IOException {
     var read = new HashMap<String, Document>();
     var search =
-        new IndexSearch(
+        new PlatformSelector(
             name,
             digest -> {
               var document = manifest(digest, digest);
@@ -57,12 +57,12 @@ public record RemoteImage(ImageName name, ImageSource source) {
     var descriptor =
         Descriptor.newBuilder().setMediaType(type).setDigest(digest).setSize(bytes.length);
     // A plain file server does not know the type.
-    if (!Registry.MANIFEST_TYPES.contains(type)
+    if (!RegistryClient.MANIFEST_TYPES.contains(type)
         && json.get("mediaType") instanceof JsonPrimitive own) {
       descriptor.setMediaType(own.getAsString());
     } else if (type.isEmpty()) {
       // Only OCI's documents may omit the media type.
-      descriptor.setMediaType(Registry.MANIFEST_TYPES.get(Manifests.isIndex(json) ? 0 : 1));
+      descriptor.setMediaType(RegistryClient.MANIFEST_TYPES.get(Manifests.isIndex(json) ? 0 : 1));
     }
     return new Document(ByteString.copyFrom(bytes), json, descriptor.build());
   }
@@ -82,7 +82,8 @@ public record RemoteImage(ImageName name, ImageSource source) {
     var top = top();
     var platforms =
         Manifests.isIndex(top.json)
-            ? new IndexSearch(name, digest -> manifest(digest, digest).json).platforms(top.json)
+            ? new PlatformSelector(name, digest -> manifest(digest, digest).json)
+                .platforms(top.json)
             : Stream.ofNullable(Manifests.platform(config(top).json, name))
                 .filter(platform -> !platform.getOs().equals("unknown"))
                 .toList();

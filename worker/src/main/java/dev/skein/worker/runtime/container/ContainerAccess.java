@@ -7,12 +7,12 @@ import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.DockerSocket;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.RuntimeDependencies;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources;
-import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogStream;
-import dev.skein.worker.runtime.log.RawReader;
+import dev.skein.worker.runtime.log.RawLogReader;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -41,7 +41,7 @@ public final class ContainerAccess {
 
   private final ContainerRuntime runtime;
   private final ContainerdContainers engine;
-  private final TaskServices services;
+  private final RuntimeDependencies services;
   private final Map<String, ContainerTask> tasks;
   private volatile Listener listener = new Listener() {};
   private volatile DockerSocket dockerSocket = DockerSocket.OFF;
@@ -49,7 +49,7 @@ public final class ContainerAccess {
   ContainerAccess(
       ContainerRuntime runtime,
       ContainerdContainers engine,
-      TaskServices services,
+      RuntimeDependencies services,
       Map<String, ContainerTask> tasks) {
     this.runtime = runtime;
     this.engine = engine;
@@ -118,7 +118,7 @@ public final class ContainerAccess {
   public TaskSpec complete(TaskSpec spec, String imageId) throws IOException, RuntimeRejection {
     var merged = OciSpec.merge(spec, image(imageId));
     return OciSpec.withBaseEnvironment(
-        merged, HostFiles.hostname(merged.id(), OciSpec.container(merged), null));
+        merged, EtcFiles.hostname(merged.id(), OciSpec.container(merged), null));
   }
 
   private UnpackedImage image(String ref) throws IOException {
@@ -169,8 +169,8 @@ public final class ContainerAccess {
   }
 
   /// Reads the container's output.
-  public RawReader output(String id, Map<LogStream, Long> offsets) throws IOException {
-    return new RawReader(runtime.find(id).log(), offsets);
+  public RawLogReader output(String id, Map<LogStream, Long> offsets) throws IOException {
+    return new RawLogReader(runtime.find(id).log(), offsets);
   }
 
   /// Opens the standard input of a container that has one.

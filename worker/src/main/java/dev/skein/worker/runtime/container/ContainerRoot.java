@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.CreateTaskRequest;
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.RuntimeRejection;
@@ -24,7 +24,7 @@ public final class ContainerRoot implements AutoCloseable {
 
   private final ContainerdContainers engine;
   private final TaskSpec spec;
-  private final PinnedFile root;
+  private final PathHandle root;
   private final boolean twin;
 
   private ContainerRoot(ContainerdContainers engine, TaskSpec spec, long pid, boolean twin)
@@ -32,7 +32,7 @@ public final class ContainerRoot implements AutoCloseable {
     this.engine = engine;
     this.spec = spec;
     this.twin = twin;
-    root = PinnedFile.open(Path.of("/proc/" + pid + "/root"));
+    root = PathHandle.open(Path.of("/proc/" + pid + "/root"));
   }
 
   /// Empty if the container has ended.
@@ -93,7 +93,7 @@ public final class ContainerRoot implements AutoCloseable {
     return "copy-" + spec.id().substring(0, 32);
   }
 
-  public PinnedFile directory() {
+  public PathHandle directory() {
     return root;
   }
 

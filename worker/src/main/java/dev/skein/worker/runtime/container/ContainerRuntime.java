@@ -2,8 +2,8 @@ package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
 import dev.skein.host.cgroup.CgroupFeature;
-import dev.skein.host.cgroup.Containments;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.cgroup.ContainmentDetector;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
@@ -17,24 +17,24 @@ import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.containerd.ContainerdException;
-import dev.skein.worker.image.registry.Registries;
+import dev.skein.worker.image.registry.RegistryConfig;
 import dev.skein.worker.image.store.ImageStore;
 import dev.skein.worker.image.store.UnpackedImage;
+import dev.skein.worker.runtime.AbstractTaskRuntime;
 import dev.skein.worker.runtime.CommandResult;
+import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.RuntimeDependencies;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.StartResources;
-import dev.skein.worker.runtime.SupervisingRuntime;
 import dev.skein.worker.runtime.TaskDirectory;
-import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.TaskSpecFile;
 import dev.skein.worker.runtime.oci.MountedImage;
 import dev.skein.worker.runtime.oci.SecurityProfile;
 import dev.skein.worker.runtime.oci.TaskMounts;
-import dev.skein.worker.transfer.Transfers;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.store.CopyUp;
 import dev.skein.worker.volume.store.StagedMounts;
 import dev.skein.worker.volume.store.VolumeStore;
@@ -60,7 +60,7 @@ import org.slf4j.LoggerFactory;
 /// Runs tasks as containers, through the machine's containerd. Whether there is one may change at
 /// any time: [#describe] says what holds now. Containers run on without the daemon, and without
 /// containerd.
-public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
+public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
 
   private static final Logger LOG = LoggerFactory.getLogger(ContainerRuntime.class);
 
@@ -69,7 +69,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
 
   private final String daemonId;
   private final ContainerdContainers engine;
-  private final Registries registries;
+  private final RegistryConfig registries;
   private volatile Function<String, RegistryAuth> logins = _ -> RegistryAuths.NONE;
   private volatile boolean privileged;
   private final VolumeStore volumes;
@@ -77,9 +77,9 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   private final ContainerAccess access;
   private final AtomicLong named = new AtomicLong();
   private @Nullable ImageStore images;
-  private volatile @Nullable Transfers transfers;
+  private volatile @Nullable NodeTransfers transfers;
 
-  private ContainerRuntime(ContainerRuntimeConfig config, TaskServices services)
+  private ContainerRuntime(ContainerRuntimeConfig config, RuntimeDependencies services)
       throws IOException {
     super(services);
     daemonId = config.daemonId();
@@ -88,7 +88,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     if (Files.exists(services.tasksDirectory()) || Files.exists(socketNote)) {
       Quarantine.unlessDirectory(services.tasksDirectory());
     }
-    registries = new Registries(config.dockerConfig(), System.getenv());
+    registries = new RegistryConfig(config.dockerConfig(), System.getenv());
     engine =
         new ContainerdContainers(sockets(config), "skein-" + daemonId, id -> roots().setAside(id));
     volumes = new VolumeStore(config.volumes(), services.clock());
@@ -100,7 +100,8 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     var sockets = new ArrayList<>(config.sockets());
     if (Files.exists(socketNote)) {
       try {
-        sockets.addFirst(Path.of(new String(CheckedFile.read(socketNote), StandardCharsets.UTF_8)));
+        sockets.addFirst(
+            Path.of(new String(ChecksummedFile.read(socketNote), StandardCharsets.UTF_8)));
       } catch (IOException e) {
         Quarantine.move(socketNote, String.valueOf(e.getMessage()));
       }
@@ -118,8 +119,8 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   /// @param clock dates log lines
   public static ContainerRuntime open(ContainerRuntimeConfig config, InstantSource clock)
       throws IOException {
-    var containment = Containments.detect(group(config.daemonId()));
-    var services = TaskServices.open(config.directory(), containment, config.logs(), clock);
+    var containment = ContainmentDetector.detect(group(config.daemonId()));
+    var services = RuntimeDependencies.open(config.directory(), containment, config.logs(), clock);
     try {
       return new ContainerRuntime(config, services);
     } catch (IOException | RuntimeException e) {
@@ -167,8 +168,8 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     return engine;
   }
 
-  private SystemRoots roots() {
-    return new SystemRoots(engine, volumes, services, tasks);
+  private SystemContainerRoots roots() {
+    return new SystemContainerRoots(engine, volumes, services, tasks);
   }
 
   TaskCleanup leftovers() {
@@ -179,7 +180,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     return logins.apply(taskId);
   }
 
-  public Registries registries() {
+  public RegistryConfig registries() {
     return registries;
   }
 
@@ -189,12 +190,12 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   }
 
   /// Lets pulls take blobs from other nodes. Call this before the first pull.
-  public void useTransfers(Transfers between) {
+  public void useTransfers(NodeTransfers between) {
     transfers = between;
   }
 
   /// Null outside a swarm.
-  public @Nullable Transfers transfers() {
+  public @Nullable NodeTransfers transfers() {
     return transfers;
   }
 
@@ -208,7 +209,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       // First, so that a node without containerd leaves nothing that needs one to be removed.
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
       Quarantine.unlessDirectory(services.tasksDirectory());
-      CheckedFile.write(socketNote, socket, true);
+      ChecksummedFile.write(socketNote, socket, true);
       images = new ImageStore(engine.containerd(), registries, transfers, services.clock());
     }
     return images;
@@ -254,7 +255,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     // An earlier daemon may have prepared it.
     remove(id);
     try {
-      services.directory(id).create(new SpecFile(services.bootId(), whole), 0, 0);
+      services.directory(id).create(new TaskSpecFile(services.bootId(), whole), 0, 0);
       var keys = new HashMap<MountSpec, String>();
       for (var mount : OciSpec.container(whole).getMountsList()) {
         if (fetched.containsKey(TaskImages.of(mount))) {
@@ -338,14 +339,14 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
           OciSpec.of(
               spec, given.network(), ready.user, cgroup(id), services.containment().limitsSwap());
       var defaults =
-          new ArrayList<>(HostFiles.write(directory.work(), id, container, given.network()));
+          new ArrayList<>(EtcFiles.write(directory.work(), id, container, given.network()));
       if (container.getSystem()) {
         SystemContainer.contain(made, spec, services.containment());
         defaults.addAll(SystemContainer.masks(ContainerUser.layers(ready.files)));
       }
       defaults.addAll(joined.join(made, directory));
       ready.mounts.apply(made, defaults, binds);
-      ContainerCommand.setSize(made.getAsJsonObject("process"), size);
+      ContainerExec.setSize(made.getAsJsonObject("process"), size);
       for (var warning : SecurityProfile.cutLimits(container)) {
         log.say(warning);
       }
@@ -356,7 +357,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       joined.requireOwners();
       ContainerStreams.share(pid, container);
       var main = ProcFs.stat(pid).map(ProcessStat::id).orElseGet(() -> new ProcessId(pid, 0));
-      new SpecFile(services.bootId(), spec).write(directory.spec());
+      new TaskSpecFile(services.bootId(), spec).write(directory.spec());
       directory.forgetExit();
       directory.noteStarted(new TaskDirectory.Started(main, main));
       var task = new ContainerTask(spec, pid, log, engine, services);
@@ -429,16 +430,17 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   public CommandResult exec(String taskId, List<String> command, Duration timeout)
       throws IOException {
     findRunning(taskId);
-    return new JoinedProcess(engine, services.containment(), taskId, unique("probe"), daemonId)
+    return new ContainerProbeProcess(
+            engine, services.containment(), taskId, unique("probe"), daemonId)
         .run(command, services.directory(taskId).path(), timeout);
   }
 
   @Override
-  public UserCommand exec(ExecRun run) throws IOException, RuntimeRejection {
+  public ExecProcess exec(ExecRun run) throws IOException, RuntimeRejection {
     if (!find(run.getTarget()).runs()) {
       throw new NoSuchFileException("container " + run.getTarget() + " is not running");
     }
-    return ContainerCommand.start(engine, run, services.directory(run.getTarget()).path());
+    return ContainerExec.start(engine, run, services.directory(run.getTarget()).path());
   }
 
   @Override
@@ -476,7 +478,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     engine.close();
     try {
       // runc made cgroups in hierarchies that processes need not join.
-      Containments.sweep();
+      ContainmentDetector.sweep();
     } catch (IOException e) {
       LOG.warn("cannot remove the empty cgroups of this daemon", e);
     }

@@ -4,13 +4,13 @@ import dev.skein.containerd.ProcessRequest;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.containerd.ContainerdException;
-import dev.skein.worker.runtime.ExitStatus;
-import dev.skein.worker.runtime.SpecFile;
+import dev.skein.worker.runtime.RuntimeDependencies;
 import dev.skein.worker.runtime.StartedTask;
 import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.TaskSpecFile;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
 import dev.skein.worker.runtime.oci.SecurityProfile;
@@ -37,7 +37,11 @@ final class ContainerTask extends StartedTask {
 
   /// @param pid the first process, or 0 if unknown
   ContainerTask(
-      TaskSpec spec, long pid, TaskLog log, ContainerdContainers engine, TaskServices services)
+      TaskSpec spec,
+      long pid,
+      TaskLog log,
+      ContainerdContainers engine,
+      RuntimeDependencies services)
       throws IOException {
     super(spec, pid, log, services);
     this.engine = engine;
@@ -79,7 +83,7 @@ final class ContainerTask extends StartedTask {
   /// Takes over a container of an earlier daemon, which may have died before it started it.
   /// Ends one with damaged files.
   static ContainerTask adopt(
-      TaskDirectory directory, ContainerdContainers engine, TaskServices services)
+      TaskDirectory directory, ContainerdContainers engine, RuntimeDependencies services)
       throws IOException {
     // The earlier daemon may have died during a backup, together with the freeze's guard.
     services.containment().freezer(directory.id()).ifPresent(Freezer::thaw);
@@ -89,7 +93,7 @@ final class ContainerTask extends StartedTask {
     var sameBoot = true;
     String damage = null;
     try {
-      var file = SpecFile.read(directory.spec());
+      var file = TaskSpecFile.read(directory.spec());
       spec = file.spec();
       sameBoot = file.bootId().equals(services.bootId());
       pid = directory.started().map(started -> started.main().pid()).orElse(0L);
@@ -154,7 +158,7 @@ final class ContainerTask extends StartedTask {
   }
 
   /// Afterwards nothing of the container runs, and all that it wrote has left the shim.
-  private void retire(ExitStatus how) throws IOException {
+  private void retire(TaskExit how) throws IOException {
     if (how.lost()) {
       engine.retire(id());
       return;
@@ -168,18 +172,18 @@ final class ContainerTask extends StartedTask {
     }
   }
 
-  private ExitStatus note(int code, boolean outOfMemory) {
+  private TaskExit note(int code, boolean outOfMemory) {
     try {
       directory.noteExit(code, outOfMemory);
       return noted();
     } catch (IOException e) {
       // It may have filled the disk, and its end frees the space.
       LOG.warn("the exit code of task {} is not on the disk: {}", id(), e.getMessage());
-      return ExitStatus.of(code, outOfMemory, services.clock().instant());
+      return TaskExit.of(code, outOfMemory, services.clock().instant());
     }
   }
 
-  private ExitStatus end() throws IOException {
+  private TaskExit end() throws IOException {
     if (!directory.hasEnded()) {
       try {
         if (adopted && engine.isUnstarted(process())) {
@@ -199,13 +203,13 @@ final class ContainerTask extends StartedTask {
     return noted();
   }
 
-  private ExitStatus lost(String reason) {
-    return ExitStatus.lost(reason, false, services.clock().instant());
+  private TaskExit lost(String reason) {
+    return TaskExit.lost(reason, false, services.clock().instant());
   }
 
-  private ExitStatus noted() throws IOException {
-    return ExitStatus.of(
-        directory.exitCode().orElse(ExitStatus.LOST_CODE),
+  private TaskExit noted() throws IOException {
+    return TaskExit.of(
+        directory.exitCode().orElse(TaskExit.LOST_CODE),
         directory.endedOutOfMemory(),
         directory.exitedAt());
   }

@@ -32,7 +32,7 @@ import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.containerd.Containerd;
 import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.image.store.ContentStore;
-import dev.skein.worker.volume.store.DiskBase;
+import dev.skein.worker.volume.store.BaseImageRecord;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -347,7 +347,7 @@ final class ContainerdContainers implements AutoCloseable {
   /// The image below a task's files.
   ///
   /// @param named stands in for a record that containerd has lost
-  DiskBase base(String id, String named) throws IOException {
+  BaseImageRecord base(String id, String named) throws IOException {
     var image =
         containerd().containers().stream()
             .filter(each -> each.getId().equals(id))
@@ -356,7 +356,7 @@ final class ContainerdContainers implements AutoCloseable {
         snapshotInfos().stream()
             .filter(info -> info.getName().equals(id))
             .map(SnapshotInfo::getParent);
-    return new DiskBase(image.findAny().orElse(named), files.findAny().orElse(""));
+    return new BaseImageRecord(image.findAny().orElse(named), files.findAny().orElse(""));
   }
 
   private List<SnapshotInfo> snapshotInfos() throws IOException {

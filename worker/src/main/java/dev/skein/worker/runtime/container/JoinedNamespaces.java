@@ -35,7 +35,7 @@ record JoinedNamespaces(ContainerRuntime runtime, ContainerSpec container) {
   String hostname(String taskId, @Nullable Network network) throws IOException {
     var owner = container.getNamespaceOwners().getNetwork();
     if (owner.isEmpty()) {
-      return HostFiles.hostname(taskId, container, network);
+      return EtcFiles.hostname(taskId, container, network);
     }
     // The owner can write to its file /etc/hostname, so the name comes from its spec.
     var spec = runtime.find(owner).spec();

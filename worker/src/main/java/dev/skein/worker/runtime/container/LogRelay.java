@@ -1,12 +1,12 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.host.cgroup.ProcessTree;
+import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Pipe;
-import dev.skein.host.process.Priority;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
+import dev.skein.worker.runtime.RuntimeDependencies;
 import dev.skein.worker.runtime.TaskDirectory;
-import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
@@ -117,7 +117,7 @@ final class LogRelay {
     builder.environment().keySet().retainAll(List.of("PATH"));
     builder.environment().put("SCRIPT", SCRIPT);
     builder.environment().put(MARK, fifo.toString());
-    try (var reader = Priority.start(builder).inputReader()) {
+    try (var reader = DaemonPriority.start(builder).inputReader()) {
       var line = Objects.requireNonNullElse(reader.readLine(), "no answer");
       var process =
           line.matches("\\d{1,9}") ? ProcFs.stat(Long.parseLong(line)).orElse(null) : null;
@@ -129,7 +129,7 @@ final class LogRelay {
   }
 
   /// Replaces the relay whenever it is killed, until its stream has ended.
-  void watch(TaskServices services) {
+  void watch(RuntimeDependencies services) {
     try {
       var runs = RUNS.matcher(read());
       if (runs.matches()) {
@@ -143,7 +143,7 @@ final class LogRelay {
     Thread.ofVirtual().name("log-relay").start(() -> gone(services));
   }
 
-  private void gone(TaskServices services) {
+  private void gone(RuntimeDependencies services) {
     while (!services.closed().get()) {
       try {
         if (!exists() || read().startsWith(ENDED)) {

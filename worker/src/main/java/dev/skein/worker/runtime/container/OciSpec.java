@@ -4,7 +4,7 @@ import static dev.skein.worker.runtime.oci.OciJson.array;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Mounts;
@@ -42,10 +42,10 @@ final class OciSpec {
   static TaskSpec merge(TaskSpec task, UnpackedImage given) throws RuntimeRejection {
     var image = container(task).getSystem() ? SystemContainer.booted(given) : given;
     var nanoCpus = task.limits().nanoCpus();
-    if (nanoCpus > 0 && nanoCpus < Limits.MIN_NANO_CPUS) {
+    if (nanoCpus > 0 && nanoCpus < CgroupLimits.MIN_NANO_CPUS) {
       throw new RuntimeRejection(
           "cpu limit of %d nano-CPUs is too low: the least is %d"
-              .formatted(nanoCpus, Limits.MIN_NANO_CPUS));
+              .formatted(nanoCpus, CgroupLimits.MIN_NANO_CPUS));
     }
     var options = options(task);
     var command = new ArrayList<String>();
@@ -148,7 +148,7 @@ final class OciSpec {
       boolean limitsSwap)
       throws RuntimeRejection, IOException {
     var spec = OciJson.base();
-    spec.addProperty("hostname", HostFiles.hostname(task.id(), container(task), network));
+    spec.addProperty("hostname", EtcFiles.hostname(task.id(), container(task), network));
     fill(spec.getAsJsonObject("process"), task, user);
     SecurityProfile.apply(container(task), spec);
     if (container(task).getShmSize() > 0) {
@@ -217,7 +217,7 @@ final class OciSpec {
     return process;
   }
 
-  private static void limit(JsonObject resources, Limits limits, boolean limitsSwap) {
+  private static void limit(JsonObject resources, CgroupLimits limits, boolean limitsSwap) {
     if (limits.nanoCpus() > 0) {
       var cpu = new JsonObject();
       cpu.addProperty("period", CPU_PERIOD_MICROS);

@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.host.cgroup.Containment;
+import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.file.ConfinedPaths;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerSpec;
@@ -178,7 +178,8 @@ final class SystemContainer {
   }
 
   /// Delegates cgroups as this node needs it, and sets the limits above the container's own tree.
-  static void contain(JsonObject spec, TaskSpec task, Containment containment) throws IOException {
+  static void contain(JsonObject spec, TaskSpec task, ProcessContainment containment)
+      throws IOException {
     var layout = Layout.ofNode();
     delegate(spec, layout);
     if (layout == Layout.UNIFIED) {

@@ -1,9 +1,9 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.host.file.FileTree;
+import dev.skein.worker.runtime.RuntimeDependencies;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,11 +24,11 @@ final class TaskCleanup {
   private static final Duration RETRY = Duration.ofSeconds(5);
 
   private final ContainerdContainers engine;
-  private final TaskServices services;
+  private final RuntimeDependencies services;
   private final VolumeStore volumes;
   private volatile Predicate<String> spared = _ -> false;
 
-  TaskCleanup(ContainerdContainers engine, TaskServices services, VolumeStore volumes) {
+  TaskCleanup(ContainerdContainers engine, RuntimeDependencies services, VolumeStore volumes) {
     this.engine = engine;
     this.services = services;
     this.volumes = volumes;

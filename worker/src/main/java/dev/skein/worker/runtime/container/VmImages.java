@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
 import dev.skein.worker.image.store.ImageStore;
-import dev.skein.worker.volume.store.DiskBase;
+import dev.skein.worker.volume.store.BaseImageRecord;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -58,7 +58,7 @@ public final class VmImages {
   }
 
   /// The image that a VM holds.
-  public DiskBase base(String taskId, String named) throws IOException {
+  public BaseImageRecord base(String taskId, String named) throws IOException {
     return runtime.engine().base(taskId, named);
   }
 

@@ -8,7 +8,8 @@ import java.time.Instant;
 /// One line of a task's output, or a part of it.
 ///
 /// @param stream the line's stream
-/// @param at when the line was complete on disk, as exactly as the daemon saw it: see [StreamLog]
+/// @param at when the line was complete on disk, as exactly as the daemon saw it: see
+///     [LogStreamFile]
 /// @param bytes the line without the newline
 /// @param partial whether the reader's next entry continues the line, because it is longer than
 ///     [#PART_BYTES_MAX]

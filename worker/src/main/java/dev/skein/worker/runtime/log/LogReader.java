@@ -25,8 +25,8 @@ public final class LogReader implements AutoCloseable {
 
   private final TaskLog log;
   private final LogOptions options;
-  private final List<StreamCursor> cursors = new ArrayList<>();
-  private final Map<StreamCursor, Long> limits = new HashMap<>();
+  private final List<LogCursor> cursors = new ArrayList<>();
+  private final Map<LogCursor, Long> limits = new HashMap<>();
   private final Map<LogStream, Long> starts = new EnumMap<>(LogStream.class);
   private volatile boolean closed;
 
@@ -50,7 +50,7 @@ public final class LogReader implements AutoCloseable {
     log.observe();
     for (var stream : LogStream.values()) {
       if (options.streams().contains(stream)) {
-        var cursor = new StreamCursor(stream, log.stream(stream));
+        var cursor = new LogCursor(stream, log.stream(stream));
         cursors.add(cursor);
         limits.put(cursor, cursor.end());
       }
@@ -155,8 +155,8 @@ public final class LogReader implements AutoCloseable {
     }
   }
 
-  private @Nullable StreamCursor earliest() throws IOException {
-    StreamCursor first = null;
+  private @Nullable LogCursor earliest() throws IOException {
+    LogCursor first = null;
     LogEntry firstEntry = null;
     for (var cursor : cursors) {
       if (cursor.inLine()) {
@@ -174,19 +174,19 @@ public final class LogReader implements AutoCloseable {
     return first;
   }
 
-  private @Nullable LogEntry peek(StreamCursor cursor) throws IOException {
+  private @Nullable LogEntry peek(LogCursor cursor) throws IOException {
     var quiet = options.unfinishedLines() && cursor.quiet().compareTo(UNFINISHED_AFTER) >= 0;
     return cursor.peek(limit(cursor), complete || quiet);
   }
 
-  private long limit(StreamCursor cursor) {
+  private long limit(LogCursor cursor) {
     return options.follow() ? cursor.end() : limits.getOrDefault(cursor, 0L);
   }
 
   /// Moves to the start of the last `lines` lines of all streams together: goes back that many in
   /// each stream, then skips the excess, oldest first.
   private void seekToTail(int lines) throws IOException {
-    var tails = new HashMap<StreamCursor, Long>();
+    var tails = new HashMap<LogCursor, Long>();
     var total = 0L;
     for (var cursor : cursors) {
       var limit = limits.getOrDefault(cursor, 0L);
@@ -197,7 +197,7 @@ public final class LogReader implements AutoCloseable {
         total += entry.partial() ? 0 : 1;
       }
     }
-    tails.forEach(StreamCursor::seek);
+    tails.forEach(LogCursor::seek);
     for (var excess = total - lines; excess > 0; ) {
       var cursor = earliest();
       if (cursor == null) {

@@ -23,7 +23,7 @@ public final class TaskLog {
   private final Path directory;
   private final Path lossFile;
   private final InstantSource clock;
-  private final Map<LogStream, StreamLog> streams = new EnumMap<>(LogStream.class);
+  private final Map<LogStream, LogStreamFile> streams = new EnumMap<>(LogStream.class);
   private final AtomicReference<CountDownLatch> change =
       new AtomicReference<>(new CountDownLatch(1));
   private volatile boolean ended;
@@ -37,7 +37,7 @@ public final class TaskLog {
     for (var stream : LogStream.values()) {
       streams.put(
           stream,
-          new StreamLog(
+          new LogStreamFile(
               directory.resolve(stream.fileName()),
               indexDirectory.resolve(stream.fileName()),
               policy));
@@ -80,7 +80,7 @@ public final class TaskLog {
     return new LogReader(this, options);
   }
 
-  StreamLog stream(LogStream stream) {
+  LogStreamFile stream(LogStream stream) {
     return Objects.requireNonNull(streams.get(stream));
   }
 

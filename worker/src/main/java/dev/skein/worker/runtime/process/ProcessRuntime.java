@@ -1,25 +1,25 @@
 package dev.skein.worker.runtime.process;
 
 import dev.skein.host.cgroup.CgroupFeature;
-import dev.skein.host.cgroup.Containment;
-import dev.skein.host.cgroup.Containments;
+import dev.skein.host.cgroup.ContainmentDetector;
+import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.file.Quarantine;
-import dev.skein.host.process.Priority;
+import dev.skein.host.process.DaemonPriority;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.worker.runtime.AbstractTaskRuntime;
 import dev.skein.worker.runtime.CommandResult;
+import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.RuntimeDependencies;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.StartResources;
-import dev.skein.worker.runtime.SupervisingRuntime;
 import dev.skein.worker.runtime.TaskDirectory;
-import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.TaskSpecFile;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 /// enforced here.
 ///
 /// One thread notices exits and one dates logs; tasks need no threads of the daemon.
-public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
+public final class ProcessRuntime extends AbstractTaskRuntime<SupervisedTask> {
 
   /// Variables that mark a command joined to a task: the task, and the daemon.
   private static final String JOINED_TO = "SKEIN_PROBE";
@@ -48,11 +48,12 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
   private final String daemonId;
   private final LaunchTools tools;
   private final UserAccount self;
-  private final Containment containment;
-  private final Launcher launcher;
+  private final ProcessContainment containment;
+  private final TaskLauncher launcher;
   private final ProcessSpecCheck specCheck;
 
-  private ProcessRuntime(ProcessRuntimeConfig config, LaunchTools tools, TaskServices services)
+  private ProcessRuntime(
+      ProcessRuntimeConfig config, LaunchTools tools, RuntimeDependencies services)
       throws IOException {
     super(services);
     daemonId = config.daemonId();
@@ -60,7 +61,7 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
     self = UserAccount.self();
     containment = services.containment();
     Quarantine.unlessDirectory(services.tasksDirectory());
-    launcher = new Launcher(tools, config, self);
+    launcher = new TaskLauncher(tools, config, self);
     specCheck =
         new ProcessSpecCheck(
             containment.features(),
@@ -76,9 +77,9 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
     var tools = LaunchTools.find();
     var containment =
         config.cgroups()
-            ? Containments.detect(config.daemonId())
-            : Containments.without(config.daemonId(), "cgroups are turned off");
-    var services = TaskServices.open(config.directory(), containment, config.logs(), clock);
+            ? ContainmentDetector.detect(config.daemonId())
+            : ContainmentDetector.without(config.daemonId(), "cgroups are turned off");
+    var services = RuntimeDependencies.open(config.directory(), containment, config.logs(), clock);
     try {
       return new ProcessRuntime(config, tools, services);
     } catch (IOException | RuntimeException e) {
@@ -130,7 +131,7 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
     var account = account(spec);
     specCheck.check(spec, launcher.environment(spec, account), workdir(spec, directory));
     try {
-      directory.create(new SpecFile(services.bootId(), spec), account.uid(), account.gid());
+      directory.create(new TaskSpecFile(services.bootId(), spec), account.uid(), account.gid());
     } catch (IOException | RuntimeException e) {
       directory.delete();
       throw e;
@@ -158,7 +159,7 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
     if (directory.started().isPresent()) {
       throw new IOException("task " + spec.id() + " was started before");
     }
-    new SpecFile(services.bootId(), spec).write(directory.spec());
+    new TaskSpecFile(services.bootId(), spec).write(directory.spec());
     if (network != null) {
       TaskNamespaces.note(directory, network);
     }
@@ -198,23 +199,23 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
   @Override
   public CommandResult exec(String taskId, List<String> command, Duration timeout)
       throws RuntimeRejection, IOException, InterruptedException {
-    var mark = Containment.mark(daemonId, taskId);
+    var mark = ProcessContainment.mark(daemonId, taskId);
     var spec = findRunning(taskId).spec();
     var config = ExecConfig.newBuilder().addAllCmd(command).build();
     var launch = joining(spec, account(spec), config, Map.of(JOINED_TO, mark));
-    return new JoinedCommand(Priority.start(launch), JOINED_TO + "=" + mark).await(timeout);
+    return new ProbeProcess(DaemonPriority.start(launch), JOINED_TO + "=" + mark).await(timeout);
   }
 
   @Override
-  public UserCommand exec(ExecRun run) throws RuntimeRejection, IOException {
+  public ExecProcess exec(ExecRun run) throws RuntimeRejection, IOException {
     var spec = findRunning(run.getTarget()).spec();
     var config = run.getConfig();
     var account = account(config.getUser().isEmpty() ? spec : spec.withUser(config.getUser()));
-    return ProcessCommand.start(
-        joining(spec, account, config, Map.of(UserCommand.MARK, run.getId())),
+    return ProcessExec.start(
+        joining(spec, account, config, Map.of(ExecProcess.MARK, run.getId())),
         config,
         account.uid(),
-        UserCommand.MARK + "=" + run.getId(),
+        ExecProcess.MARK + "=" + run.getId(),
         services.directory(spec.id()).path());
   }
 
@@ -223,7 +224,7 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
       TaskSpec spec, UserAccount account, ExecConfig config, Map<String, String> mark)
       throws IOException {
     var directory = services.directory(spec.id());
-    var variables = UserCommand.environment(config.getTty(), config.getEnvList());
+    var variables = ExecProcess.environment(config.getTty(), config.getEnvList());
     variables.putAll(mark);
     variables.put(JOINED_BY, daemonId);
     return launcher.joining(

@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.process;
 
 import dev.skein.host.cgroup.CgroupFeature;
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
 import java.nio.charset.Charset;
@@ -105,9 +105,10 @@ record ProcessSpecCheck(List<CgroupFeature> features, Charset systemCharset) {
     return bytes;
   }
 
-  private void checkLimits(Limits limits) throws RuntimeRejection {
-    checkLimit(CgroupFeature.CPU_LIMIT, "nano-CPUs", limits.nanoCpus(), Limits.MIN_NANO_CPUS);
-    checkLimit(CgroupFeature.MEMORY_LIMIT, "bytes", limits.memoryBytes(), Limits.MIN_MEMORY_BYTES);
+  private void checkLimits(CgroupLimits limits) throws RuntimeRejection {
+    checkLimit(CgroupFeature.CPU_LIMIT, "nano-CPUs", limits.nanoCpus(), CgroupLimits.MIN_NANO_CPUS);
+    checkLimit(
+        CgroupFeature.MEMORY_LIMIT, "bytes", limits.memoryBytes(), CgroupLimits.MIN_MEMORY_BYTES);
     checkLimit(CgroupFeature.PIDS_LIMIT, "processes", limits.pids(), 1);
   }
 

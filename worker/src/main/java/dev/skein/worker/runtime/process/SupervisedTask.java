@@ -4,11 +4,11 @@ import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
-import dev.skein.worker.runtime.ExitStatus;
+import dev.skein.worker.runtime.RuntimeDependencies;
 import dev.skein.worker.runtime.StartedTask;
 import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
@@ -37,7 +37,7 @@ final class SupervisedTask extends StartedTask {
       TaskSpec spec,
       TaskDirectory.@Nullable Started started,
       TaskLog log,
-      TaskServices services,
+      RuntimeDependencies services,
       boolean mayRun,
       @Nullable String damage)
       throws IOException {
@@ -126,18 +126,18 @@ final class SupervisedTask extends StartedTask {
     }
   }
 
-  private ExitStatus result(boolean ownEnd, String lostReason, String left) {
+  private TaskExit result(boolean ownEnd, String lostReason, String left) {
     try {
       var code = ownEnd ? directory.exitCode() : OptionalInt.empty();
       var oomKilled = services.containment().oomKilled(id());
       var result =
           code.isPresent()
-              ? ExitStatus.of(code.getAsInt(), oomKilled, directory.exitedAt())
-              : ExitStatus.lost(lostReason, oomKilled, services.clock().instant());
+              ? TaskExit.of(code.getAsInt(), oomKilled, directory.exitedAt())
+              : TaskExit.lost(lostReason, oomKilled, services.clock().instant());
       return left.isEmpty() ? result : result.withMessage(result.message() + left);
     } catch (IOException e) {
       LOG.warn("the exit code of task {} is lost: {}", id(), e.getMessage());
-      return ExitStatus.lost(e.getMessage() + left, false, services.clock().instant());
+      return TaskExit.lost(e.getMessage() + left, false, services.clock().instant());
     }
   }
 }

@@ -2,11 +2,11 @@ package dev.skein.worker.runtime.process;
 
 import dev.skein.host.cgroup.TaskScan;
 import dev.skein.host.process.ProcFs;
-import dev.skein.worker.runtime.SpecFile;
+import dev.skein.worker.runtime.RuntimeDependencies;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.TaskSpecFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 ///
 /// If an essential file of a task is damaged, its processes are ended and it is reported as lost,
 /// with the reason. Its files stay until it is removed.
-record TaskAdoption(TaskServices services) {
+record TaskAdoption(RuntimeDependencies services) {
 
   private static final Logger LOG = LoggerFactory.getLogger(TaskAdoption.class);
 
@@ -85,7 +85,7 @@ record TaskAdoption(TaskServices services) {
     var spec = TaskSpec.of(directory.id(), List.of());
     var sameBoot = true;
     try {
-      var file = SpecFile.read(directory.spec());
+      var file = TaskSpecFile.read(directory.spec());
       spec = file.spec();
       sameBoot = file.bootId().equals(services.bootId());
     } catch (IOException e) {

@@ -2,7 +2,7 @@ package dev.skein.worker.vm.guest;
 
 import com.google.protobuf.ByteString;
 import dev.skein.proto.v1.TerminalSize;
-import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.ExecProcess;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -14,7 +14,7 @@ import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 
 /// A user's connection to a console. It ends with the code 0 when the user or the VM leaves.
-final class ConsoleSession implements UserCommand {
+final class ConsoleSession implements ExecProcess {
   private final Output output;
   private final SocketChannel input;
   private final Closeable leave;

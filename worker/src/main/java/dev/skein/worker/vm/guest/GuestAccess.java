@@ -3,8 +3,8 @@ package dev.skein.worker.vm.guest;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.worker.runtime.CommandResult;
+import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.UserCommand;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.file.Files;
@@ -53,7 +53,7 @@ public final class GuestAccess implements AutoCloseable {
       running.endInput();
       var outcome = running.outcome(timeout);
       if (outcome == null) {
-        return new CommandResult(GuestCommand.KILLED, true, "");
+        return new CommandResult(GuestExec.KILLED, true, "");
       }
       var output = outcome.out().concat(outcome.err());
       var kept = output.substring(0, Math.min(output.size(), CommandResult.OUTPUT_BYTES_MAX));
@@ -62,7 +62,7 @@ public final class GuestAccess implements AutoCloseable {
   }
 
   /// Starts a user's command.
-  public UserCommand exec(ExecConfig config) throws RuntimeRejection, IOException {
+  public ExecProcess exec(ExecConfig config) throws RuntimeRejection, IOException {
     if (config.getTty()) {
       throw new RuntimeRejection(
           "a command in a virtual machine can't have a terminal: leave out -t, or use skein"
@@ -78,7 +78,7 @@ public final class GuestAccess implements AutoCloseable {
     return running;
   }
 
-  private GuestCommand start(List<String> command, List<String> assignments)
+  private GuestExec start(List<String> command, List<String> assignments)
       throws RuntimeRejection, IOException {
     if (!presence.hasAgent()) {
       throw new RuntimeRejection(
@@ -86,12 +86,12 @@ public final class GuestAccess implements AutoCloseable {
               + " qemu-guest-agent in it, or use skein console");
     }
     var all = new LinkedHashMap<>(env);
-    all.putAll(UserCommand.environment(false, assignments));
+    all.putAll(ExecProcess.environment(false, assignments));
     if (!all.isEmpty()) {
       // These variables replace the agent's own.
       all.putIfAbsent("PATH", PATH);
     }
-    return new GuestCommand(
+    return new GuestExec(
         agent, command, all.entrySet().stream().map(e -> e.getKey() + "=" + e.getValue()).toList());
   }
 
@@ -102,7 +102,7 @@ public final class GuestAccess implements AutoCloseable {
     return agent;
   }
 
-  public UserCommand console(Console console) throws RuntimeRejection, IOException {
+  public ExecProcess console(Console console) throws RuntimeRejection, IOException {
     return switch (console) {
       case CONSOLE_SERIAL -> serial.attach(recent());
       case CONSOLE_SCREEN -> ConsoleSession.of(ports.screen);

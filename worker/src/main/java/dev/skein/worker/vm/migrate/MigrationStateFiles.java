@@ -3,7 +3,7 @@ package dev.skein.worker.vm.migrate;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.worker.volume.job.MigrationState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -42,7 +42,7 @@ final class MigrationStateFiles {
       for (var file : files) {
         try {
           var note =
-              new Gson().fromJson(new String(CheckedFile.read(file), UTF_8), StateFile.class);
+              new Gson().fromJson(new String(ChecksummedFile.read(file), UTF_8), StateFile.class);
           byTask.put(file.getFileName().toString(), note);
         } catch (IOException e) {
           LOG.warn("the note of a migration is lost: {}", e.getMessage());
@@ -62,7 +62,8 @@ final class MigrationStateFiles {
 
   synchronized void put(String taskId, StateFile note) throws IOException {
     Files.createDirectories(directory);
-    CheckedFile.write(directory.resolve(taskId), new Gson().toJson(note).getBytes(UTF_8), false);
+    ChecksummedFile.write(
+        directory.resolve(taskId), new Gson().toJson(note).getBytes(UTF_8), false);
     byTask.put(taskId, note);
   }
 

@@ -12,8 +12,8 @@ import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.agent.effect.MigrationTracker;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
-import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.VmRuntime;
 import dev.skein.worker.vm.migrate.MigrationStateFiles.StateFile;
@@ -21,7 +21,7 @@ import dev.skein.worker.volume.job.MigrationState;
 import dev.skein.worker.volume.job.MigrationState.Action;
 import dev.skein.worker.volume.job.MigrationState.Event;
 import dev.skein.worker.volume.job.MigrationState.Stage;
-import dev.skein.worker.volume.job.Migrator;
+import dev.skein.worker.volume.job.VmMigrator;
 import dev.skein.worker.volume.job.VolumeCopier;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
 
 /// Carries out a node's part in migrations, and the actions of [MigrationState]. It has no thread
 /// while nothing migrates. Thread-safe.
-public final class QemuMigrator implements Migrator, MigrationTracker, AutoCloseable {
+public final class QemuMigrator implements VmMigrator, MigrationTracker, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(QemuMigrator.class);
   private static final Duration POLL = Duration.ofMillis(10);
 
@@ -61,7 +61,7 @@ public final class QemuMigrator implements Migrator, MigrationTracker, AutoClose
   public record Parts(
       VmRuntime vms,
       TaskNetwork network,
-      Transfers transfers,
+      NodeTransfers transfers,
       String hostname,
       InstantSource clock,
       Predicate<String> assigned,

@@ -1,9 +1,9 @@
 package dev.skein.worker.vm.migrate;
 
 import dev.skein.host.archive.ConfinedTree;
-import dev.skein.host.archive.Packer;
-import dev.skein.host.archive.Unpacker;
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.archive.TarPacker;
+import dev.skein.host.archive.TarUnpacker;
+import dev.skein.host.file.PathHandle;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -30,14 +30,14 @@ final class StaticFileCopy {
   static void pack(Path volume, List<String> disks, OutputStream out) throws IOException {
     var omitted = new HashSet<>(Set.of("/users", "/seal"));
     disks.forEach(name -> omitted.add("/_data/" + name));
-    try (var root = PinnedFile.open(volume)) {
-      Packer.pack(new ConfinedTree(root), "/", omitted, out);
+    try (var root = PathHandle.open(volume)) {
+      TarPacker.pack(new ConfinedTree(root), "/", omitted, out);
     }
   }
 
   static void unpack(InputStream in, Path volume) throws IOException {
-    try (var root = PinnedFile.open(volume)) {
-      new Unpacker(new ConfinedTree(root), "/", null, true).unpack(in);
+    try (var root = PathHandle.open(volume)) {
+      new TarUnpacker(new ConfinedTree(root), "/", null, true).unpack(in);
     }
     in.transferTo(OutputStream.nullOutputStream());
     if (!Files.isDirectory(volume.resolve("_data"), LinkOption.NOFOLLOW_LINKS)) {

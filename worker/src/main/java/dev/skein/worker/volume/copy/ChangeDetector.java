@@ -67,7 +67,7 @@ class ChangeDetector extends OutputStream {
   private final Path copy;
   private final Path names;
   private final URI root;
-  private final Fingerprints fingerprints;
+  private final FileFingerprints fingerprints;
   private final ByteArrayOutputStream entry = new ByteArrayOutputStream();
 
   /// This mtime is random, so that no file has it.
@@ -94,7 +94,7 @@ class ChangeDetector extends OutputStream {
 
   /// @param copy the real path of the volume's directory on this node, which exists
   /// @param notes a directory that lasts from pass to pass
-  ChangeDetector(Path copy, Fingerprints fingerprints, Path notes) throws IOException {
+  ChangeDetector(Path copy, FileFingerprints fingerprints, Path notes) throws IOException {
     this.copy = copy;
     names = Files.createDirectories(notes.resolve("names"));
     root = copy.toUri();

@@ -6,7 +6,7 @@ import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeRequest;
-import dev.skein.worker.transfer.Transfers;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
 import java.io.Closeable;
 import java.io.IOException;
@@ -39,7 +39,7 @@ final class CopyRounds {
   private static final Duration SHORT_ENOUGH = Duration.ofSeconds(1);
   private static final Duration SYNC_PAUSE = Duration.ofMillis(500);
 
-  private final Transfers transfers;
+  private final NodeTransfers transfers;
   private final VolumeOrder order;
   private final Path staging;
   private final Consumer<VolumeProgress> progress;
@@ -49,7 +49,7 @@ final class CopyRounds {
 
   /// @param staging a real path
   CopyRounds(
-      Transfers transfers, VolumeOrder order, Path staging, Consumer<VolumeProgress> progress) {
+      NodeTransfers transfers, VolumeOrder order, Path staging, Consumer<VolumeProgress> progress) {
     this.transfers = transfers;
     this.order = order;
     this.staging = staging;
@@ -105,7 +105,7 @@ final class CopyRounds {
     report("looking for changes", 0, 0);
     for (var volume : order.getJob().getVolumesList()) {
       var request = request(volume).setList(true).setLive(live).build();
-      try (var fingerprints = new Fingerprints(staging.resolve(".copy").resolve(volume));
+      try (var fingerprints = new FileFingerprints(staging.resolve(".copy").resolve(volume));
           var threads = Rsync.threads();
           var link = transfers.link(source, request)) {
         var changes =

@@ -2,7 +2,7 @@ package dev.skein.worker.volume.copy;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.host.process.Priority;
+import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.Peer;
@@ -90,7 +90,7 @@ final class RsyncReceiver {
     try (var threads = Rsync.threads();
         link;
         var listener = new ServerSocket(0, 0, InetAddress.ofLiteral("127.0.0.1"))) {
-      var process = Priority.start(command(listener.getLocalPort()));
+      var process = DaemonPriority.start(command(listener.getLocalPort()));
       try (Closeable _ = () -> end(process);
           var local = accept(listener)) {
         var printed =

@@ -3,12 +3,12 @@ package dev.skein.worker.volume.copy;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.host.process.Priority;
+import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeRequest;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
-import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.volume.job.VolumeCopier;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.ByteArrayInputStream;
@@ -43,11 +43,11 @@ final class RsyncSender {
   /// The abilities that every client since rsync 3.2.4 announces.
   private static final String CLIENT_ABILITIES = "-e.iLsfxCIvu";
 
-  private final Transfers transfers;
+  private final NodeTransfers transfers;
   private final Path config;
   private final Map<String, Offer> offers = new ConcurrentHashMap<>();
 
-  RsyncSender(Transfers transfers, Path config) {
+  RsyncSender(NodeTransfers transfers, Path config) {
     this.transfers = transfers;
     this.config = config;
   }
@@ -119,7 +119,7 @@ final class RsyncSender {
       if (request.getLive()) {
         FileTree.syncFileSystem(directory);
       }
-      var process = Priority.start(request.getList() ? find(directory) : daemon(directory));
+      var process = DaemonPriority.start(request.getList() ? find(directory) : daemon(directory));
       try (var threads = Rsync.threads();
           Closeable _ = process::destroyForcibly;
           link) {

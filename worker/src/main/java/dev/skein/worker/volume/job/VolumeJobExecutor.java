@@ -37,7 +37,7 @@ public final class VolumeJobExecutor implements AutoCloseable {
       String nodeId,
       VolumeStaging staging,
       VolumeCopier copier,
-      Migrator migrator,
+      VmMigrator migrator,
       BackupEngine backups,
       Consumer<VolumeReport> reports,
       InstantSource clock,

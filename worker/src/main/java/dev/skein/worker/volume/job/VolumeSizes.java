@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.job;
 
-import dev.skein.host.process.Priority;
+import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Subprocess;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -102,7 +102,7 @@ final class VolumeSizes implements AutoCloseable {
   private static long du(Path data, String unit, Duration limit)
       throws IOException, InterruptedException, TimeoutException {
     var command = new ProcessBuilder("du", "-s", "-x", "-D", unit, data.toString());
-    var process = Priority.start(command.redirectError(ProcessBuilder.Redirect.DISCARD));
+    var process = DaemonPriority.start(command.redirectError(ProcessBuilder.Redirect.DISCARD));
     var result = Subprocess.of(process).await(limit);
     if (result.timedOut()) {
       throw new TimeoutException();

@@ -6,7 +6,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.model.Quantity;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.VolumeSnapshot;
-import dev.skein.worker.volume.copy.LocalCopy;
+import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -24,9 +24,9 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 
-/// restic's passes over one volume. Drafts are made while the tasks run. A [LocalCopy] then has
-/// placeholders for the draft's files, and real copies of those that change. The tasks need to rest
-/// only for its last update, and restic makes the backup from it afterwards.
+/// restic's passes over one volume. Drafts are made while the tasks run. A [LocalVolumeCopy] then
+/// has placeholders for the draft's files, and real copies of those that change. The tasks need to
+/// rest only for its last update, and restic makes the backup from it afterwards.
 ///
 /// restic does not read a file whose times are those in the parent snapshot. But a write through a
 /// shared mapping changes the times only if the page was clean. So each draft begins with a sync,
@@ -47,7 +47,7 @@ final class BackupPasses {
   private final VolumeSnapshot wanted;
   private final Path directory;
 
-  private final LocalCopy copy;
+  private final LocalVolumeCopy copy;
   private Parent parent;
 
   /// The snapshot of the placeholders; empty if there is no copy.
@@ -65,7 +65,7 @@ final class BackupPasses {
   }
 
   /// @param known has the snapshots of its series
-  BackupPasses(VolumeSnapshot wanted, Path directory, LocalCopy copy, ResticSnapshots known) {
+  BackupPasses(VolumeSnapshot wanted, Path directory, LocalVolumeCopy copy, ResticSnapshots known) {
     this.wanted = wanted;
     this.directory = directory;
     this.copy = copy;
@@ -85,7 +85,7 @@ final class BackupPasses {
     copy.begin(directory, clock.instant());
     draft(restic, _ -> {}, clock);
     restic.say("copying the changed files of " + wanted.getVolume(), 0, 0);
-    Placeholders.make(restic, parent.id, directory, copy);
+    PlaceholderFiles.make(restic, parent.id, directory, copy);
     // This gives the draft's contents the inodes of the placeholders.
     Files.createDirectories(copy.directory().resolve("_data"));
     var made =
@@ -99,7 +99,7 @@ final class BackupPasses {
             draftTags(),
             "--ignore-inode");
     if (!made.unread().isEmpty()) {
-      throw new LocalCopy.Impossible(made.unread());
+      throw new LocalVolumeCopy.Impossible(made.unread());
     }
     for (var pass = 0; pass < LIVE_COPIES; pass++) {
       updateCopy(clock.instant(), true, _ -> {});
@@ -119,7 +119,7 @@ final class BackupPasses {
     return !placeholders.isEmpty();
   }
 
-  void giveUpCopy(LocalCopy.Impossible cause) throws IOException {
+  void giveUpCopy(LocalVolumeCopy.Impossible cause) throws IOException {
     obstacle = String.valueOf(cause.getMessage());
     dropCopy();
   }

@@ -5,7 +5,7 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;
-import dev.skein.worker.volume.copy.LocalCopy;
+import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -37,7 +37,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
     for (var wanted : job.getSnapshotsList()) {
       // [ExpiredCopySweeper] deletes the files that a crash leaves in the staging directory.
       var copy =
-          new LocalCopy(
+          new LocalVolumeCopy(
               volumes.resolve(".staging").resolve(job.getId()).resolve(".backup-" + passes.size()));
       passes.add(new BackupPasses(wanted, volumes.resolve(wanted.getVolume()), copy, known));
     }
@@ -50,12 +50,12 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
       for (var volume : passes) {
         restic.patiently(LOCK_PATIENCE, () -> volume.stage(restic, clock));
       }
-    } catch (LocalCopy.Impossible e) {
+    } catch (LocalVolumeCopy.Impossible e) {
       prepareInPlace(passes, e);
     }
   }
 
-  private void prepareInPlace(List<BackupPasses> passes, LocalCopy.Impossible cause)
+  private void prepareInPlace(List<BackupPasses> passes, LocalVolumeCopy.Impossible cause)
       throws IOException, InterruptedException {
     for (var volume : passes) {
       volume.giveUpCopy(cause);
@@ -70,7 +70,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
   }
 
   /// Makes the backup of running tasks.
-  VolumeReport.Builder freezing(List<BackupPasses> passes, VolumeUsers users)
+  VolumeReport.Builder freezing(List<BackupPasses> passes, VolumeFreezer users)
       throws IOException, InterruptedException {
     prepare(passes);
     for (var tries = 1; ; tries++) {
@@ -84,9 +84,9 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
         var time = clock.instant();
         freeze(passes, users, watch -> updateCopies(passes, clock.instant(), watch));
         return upload(passes, time);
-      } catch (LocalCopy.Impossible e) {
+      } catch (LocalVolumeCopy.Impossible e) {
         prepareInPlace(passes, e);
-      } catch (VolumeUsers.TaskChangedException | VolumeUsers.PauseTimeoutException e) {
+      } catch (VolumeFreezer.TaskChangedException | VolumeFreezer.PauseTimeoutException e) {
         if (tries >= FREEZES_MAX) {
           var causes =
               Stream.concat(Stream.of(e.getMessage()), passes.getFirst().warning().stream());
@@ -99,7 +99,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
     }
   }
 
-  private void freeze(List<BackupPasses> passes, VolumeUsers users, VolumeUsers.Frozen work)
+  private void freeze(List<BackupPasses> passes, VolumeFreezer users, VolumeFreezer.Frozen work)
       throws IOException, InterruptedException {
     // The first sync shortens the second, which lets the next backup see all later writes.
     passes.getFirst().sync();

@@ -14,7 +14,7 @@ import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.vm.VmRuntime;
-import dev.skein.worker.volume.copy.LocalCopy;
+import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import dev.skein.worker.volume.job.BackupEngine;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -77,7 +77,7 @@ public final class ResticBackups implements BackupEngine {
     ResticProcess.Watch stopLimit =
         _ -> {
           if (clock.instant().isAfter(end)) {
-            throw new VolumeUsers.PauseTimeoutException("started again", limit);
+            throw new VolumeFreezer.PauseTimeoutException("started again", limit);
           }
         };
     var isFinishing = job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
@@ -96,7 +96,7 @@ public final class ResticBackups implements BackupEngine {
       var id = restic.open(order.getRepository(), true);
       var run = new BackupRun(restic, job, clock);
       var passes = earlier == null ? run.begin(volumes) : earlier.passes;
-      var users = new VolumeUsers(containers, vms, job, clock);
+      var users = new VolumeFreezer(containers, vms, job, clock);
       var report =
           copiedAt != null
               ? run.upload(passes, copiedAt)
@@ -120,7 +120,7 @@ public final class ResticBackups implements BackupEngine {
         BackupRun.updateCopies(made.passes, now, limit);
         return new Drafts(made.jobId, made.passes, now);
       }
-    } catch (LocalCopy.Impossible noRoom) {
+    } catch (LocalVolumeCopy.Impossible noRoom) {
       for (var volume : made.passes) {
         volume.giveUpCopy(noRoom);
       }
@@ -129,13 +129,13 @@ public final class ResticBackups implements BackupEngine {
   }
 
   private VolumeReport.Builder backUpRunning(
-      BackupRun run, List<BackupPasses> passes, VolumeUsers users)
+      BackupRun run, List<BackupPasses> passes, VolumeFreezer users)
       throws IOException, InterruptedException {
     var job = run.job();
     var consistency = job.getBackup().getConsistency();
     if (consistency == BackupConsistency.BACKUP_CONSISTENCY_COMMAND) {
       run.restic().say("running the backup's command", 0, 0);
-      users.runCommand(VolumeUsers.COMMAND_LIMIT);
+      users.runCommand(VolumeFreezer.COMMAND_LIMIT);
       return run.upload(passes, clock.instant());
     } else if (consistency == BackupConsistency.BACKUP_CONSISTENCY_STOP) {
       run.prepare(passes);
@@ -230,14 +230,17 @@ public final class ResticBackups implements BackupEngine {
     var missing = new TreeSet<>(paths);
     var arguments = new ArrayList<>(List.of("ls", "--json", "--no-lock", "--recursive", "--", id));
     paths.forEach(path -> arguments.add(path.replaceFirst("(?s)/[^/]*" + SPECIAL + ".*", "")));
-    ToLongFunction<ListedFile> count =
+    ToLongFunction<ResticFileEntry> count =
         file -> {
           missing.remove(file.path());
           return SeedManifests.isWithin(file.path(), paths) ? file.size() : 0;
         };
     var bytes =
         restic.run(
-            Path.of("/"), arguments, out -> ListedFile.all(out).mapToLong(count).sum(), _ -> {});
+            Path.of("/"),
+            arguments,
+            out -> ResticFileEntry.all(out).mapToLong(count).sum(),
+            _ -> {});
     if (!missing.isEmpty()) {
       throw new IOException(
           "snapshot %.8s has no %s: give the path from the volume's top, or an earlier --snapshot"

@@ -2,7 +2,7 @@ package dev.skein.worker.volume.restic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.host.process.Priority;
+import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
 import dev.skein.model.GoDuration;
@@ -100,7 +100,7 @@ final class ResticProcess {
     this.server = server;
     this.sshLog = sshLog;
     isBackup = builder.command().contains("backup");
-    process = Priority.startTied(builder, INT);
+    process = DaemonPriority.startTied(builder, INT);
     process.getOutputStream().close();
   }
 

@@ -165,7 +165,7 @@ public final class DiscardedDisks {
     var task = AssignedTask.parseFrom(metadata);
     var disks = disksOf(task);
     if (!task.getFreshDisk() && !disks.isEmpty() && isEmpty(volume)) {
-      var base = DiskBase.of(Path.of(disks.getLast().getPath(), DATA));
+      var base = BaseImageRecord.of(Path.of(disks.getLast().getPath(), DATA));
       if (base != null && base.files().equals(files)) {
         fill(volume, disks.getLast());
       }
@@ -219,7 +219,7 @@ public final class DiscardedDisks {
   }
 
   private static void describe(Path volume, KeptDisk.Builder disk, Set<KeptDisk> found) {
-    var base = DiskBase.of(volume.resolve(DATA));
+    var base = BaseImageRecord.of(volume.resolve(DATA));
     if (base != null) {
       found.add(disk.setImage(base.image()).build());
     }

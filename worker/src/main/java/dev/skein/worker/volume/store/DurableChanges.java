@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
 import dev.skein.model.AtomicFile;
@@ -23,7 +23,7 @@ class DurableChanges {
 
   void write(Path file, byte[] content) throws IOException {
     makeDirectory(parent(file));
-    CheckedFile.write(file, content, true);
+    ChecksummedFile.write(file, content, true);
   }
 
   void rename(Path from, Path to) throws IOException {

@@ -117,7 +117,7 @@ public record FileSystemSource(String type, String device, List<String> options)
 
   /// Returns a process that mounts the source, or gives up after a minute.
   ProcessBuilder mounting(Path point) throws IOException {
-    var builder = CIFS.contains(type) ? MountCall.process(this, point) : mountProgram(point);
+    var builder = CIFS.contains(type) ? MountHelper.process(this, point) : mountProgram(point);
     builder.command().addAll(0, List.of("timeout", "-s", "KILL", "60"));
     return builder;
   }

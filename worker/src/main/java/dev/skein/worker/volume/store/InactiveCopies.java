@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.model.Mounts;
 import dev.skein.model.Sha256;
@@ -68,7 +68,7 @@ public final class InactiveCopies {
 
   private static RetiredVolume times(Path directory) {
     try {
-      return RetiredVolume.parseFrom(CheckedFile.read(directory.resolve(KEPT)));
+      return RetiredVolume.parseFrom(ChecksummedFile.read(directory.resolve(KEPT)));
     } catch (IOException e) {
       // Without a date the copies stay.
       return RetiredVolume.getDefaultInstance();

@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.model.ImageName;
 import dev.skein.model.SeedManifests;
 import dev.skein.proto.v1.SeedManifest;
@@ -47,14 +47,14 @@ public record SeedImage(String id, String service, List<Path> layers, Path scrat
     if (service.isEmpty() && record.contents.isEmpty() && !CopyUp.isEmpty(data)) {
       return Optional.of("keeps its data and does not get the seed, because it has other content");
     }
-    try (var root = PinnedFile.open(data)) {
+    try (var root = PathHandle.open(data)) {
       var tree = new SeedTree(root);
       tree.handOver(record.contents.keySet(), uid, gid);
       var warning = Optional.<String>empty();
       var isWanted = record.wants(id, service);
       if (isWanted) {
         try (var mounted = layers.size() == 1 ? null : PrivateMount.ofLayers(layers, scratch);
-            var image = PinnedFile.open(mounted == null ? layers.getFirst() : mounted.root());
+            var image = PathHandle.open(mounted == null ? layers.getFirst() : mounted.root());
             var files = image.child(service.isEmpty() ? "." : SeedManifests.FILES)) {
           var shipped = new SeedTree(files);
           var manifest = manifest(image).toBuilder().clearContents();
@@ -72,12 +72,12 @@ public record SeedImage(String id, String service, List<Path> layers, Path scrat
     }
   }
 
-  private SeedManifest manifest(PinnedFile image) throws IOException {
+  private SeedManifest manifest(PathHandle image) throws IOException {
     if (service.isEmpty()) {
       return SeedManifest.getDefaultInstance();
     }
     try (var file = image.child(SeedManifests.MANIFEST)) {
-      if (file.stat().type() != PinnedFile.Type.REGULAR) {
+      if (file.stat().type() != PathHandle.Type.REGULAR) {
         throw new IOException("the manifest of seed " + id + " is no regular file");
       }
       try (var in = Files.newInputStream(file.path())) {

@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.model.SeedManifests;
 import dev.skein.proto.v1.BindQuery;
 import dev.skein.proto.v1.BindVolume;
@@ -72,7 +72,7 @@ public final class SeedPreviews {
       }
       return;
     }
-    try (var root = PinnedFile.open(Path.of(volume.getMountpoint()))) {
+    try (var root = PathHandle.open(Path.of(volume.getMountpoint()))) {
       var tree = new SeedTree(root);
       var actions = SeedRule.decide(record, manifest, tree, overwrite);
       actions.entrySet().stream()

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import com.google.protobuf.ByteString;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.model.SeedManifests;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.SeedManifest;
@@ -78,7 +78,7 @@ final class SeedRecord {
     var file = beside(volume, FILE);
     try {
       if (Files.exists(file)) {
-        return new Gson().fromJson(new String(CheckedFile.read(file), UTF_8), SeedRecord.class);
+        return new Gson().fromJson(new String(ChecksummedFile.read(file), UTF_8), SeedRecord.class);
       }
     } catch (IOException e) {
       LOG.warn("all files of a volume count as its service's data: {}", e.getMessage());
@@ -87,13 +87,13 @@ final class SeedRecord {
   }
 
   void write(Volume volume) throws IOException {
-    CheckedFile.write(beside(volume, FILE), new Gson().toJson(this).getBytes(UTF_8), true);
+    ChecksummedFile.write(beside(volume, FILE), new Gson().toJson(this).getBytes(UTF_8), true);
   }
 
   void remember(Volume volume, String id, SeedManifest manifest) throws IOException {
     history.remove(id);
     history.add(id);
-    CheckedFile.write(
+    ChecksummedFile.write(
         manifestFile(volume, id), SeedManifests.compress(manifest).toByteArray(), true);
     while (history.size() > HISTORY_MAX) {
       Files.deleteIfExists(manifestFile(volume, history.removeFirst()));
@@ -104,7 +104,7 @@ final class SeedRecord {
   static @Nullable SeedManifest manifest(Volume volume, String id) throws IOException {
     var file = manifestFile(volume, id);
     return Files.exists(file)
-        ? SeedManifests.expand(ByteString.copyFrom(CheckedFile.read(file)))
+        ? SeedManifests.expand(ByteString.copyFrom(ChecksummedFile.read(file)))
         : null;
   }
 

@@ -4,7 +4,7 @@ import static dev.skein.model.SeedManifests.ABSENT;
 import static dev.skein.model.SeedManifests.DIRECTORY;
 
 import dev.skein.host.archive.ConfinedTree;
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.model.SeedManifests;
 import dev.skein.model.Sha256;
 import java.io.IOException;
@@ -24,18 +24,18 @@ import java.util.function.Predicate;
 /// service changes the tree. For one thread.
 ///
 /// @param root stays open
-record SeedTree(PinnedFile root) implements SeedRule.Tree {
+record SeedTree(PathHandle root) implements SeedRule.Tree {
   private static final String SPECIAL = "special";
   private static final int DEPTH_MAX = 128;
   private static final int PERMISSIONS = 0777;
   private static final int FILE_PERMISSIONS = 0644;
   private static final int DIRECTORY_PERMISSIONS = 0755;
 
-  private PinnedFile open(String path) throws IOException {
+  private PathHandle open(String path) throws IOException {
     return new ConfinedTree(root).open(path.isEmpty() ? List.of() : List.of(path.split("/", -1)));
   }
 
-  private PinnedFile parent(String path) throws IOException {
+  private PathHandle parent(String path) throws IOException {
     return open(SeedManifests.parent(path));
   }
 
@@ -78,7 +78,7 @@ record SeedTree(PinnedFile root) implements SeedRule.Tree {
     }
   }
 
-  private static String digest(PinnedFile file) throws IOException {
+  private static String digest(PathHandle file) throws IOException {
     var digest = Sha256.create();
     try (var sink = new DigestOutputStream(OutputStream.nullOutputStream(), digest)) {
       Files.copy(file.path(), sink);
@@ -142,14 +142,14 @@ record SeedTree(PinnedFile root) implements SeedRule.Tree {
 
   /// Root reads everything. A private file therefore keeps the client's owner in place of root, for
   /// a program that begins as root and then becomes that user.
-  private static void setAccess(PinnedFile file, PinnedFile.Stat usual, PinnedFile.Stat shipped)
+  private static void setAccess(PathHandle file, PathHandle.Stat usual, PathHandle.Stat shipped)
       throws IOException {
     var owner = usual.uid() == 0 && SeedManifests.isPrivate(shipped.mode()) ? shipped : usual;
     file.setAccess(owner.uid(), owner.gid(), shipped.mode() & PERMISSIONS);
   }
 
   /// Copies a path of an image into `spare`, for this tree's owner. A directory is copied empty.
-  void copy(SeedTree image, String path, PinnedFile spare, String name) throws IOException {
+  void copy(SeedTree image, String path, PathHandle spare, String name) throws IOException {
     try (var from = image.open(path);
         var copy =
             switch (from.stat().type()) {
@@ -157,7 +157,7 @@ record SeedTree(PinnedFile root) implements SeedRule.Tree {
               case DIRECTORY -> spare.makeDirectory(name);
               default -> spare.makeFile(name);
             }) {
-      if (from.stat().type() == PinnedFile.Type.REGULAR) {
+      if (from.stat().type() == PathHandle.Type.REGULAR) {
         try (var content = Files.newOutputStream(copy.path())) {
           Files.copy(from.path(), content);
         }
@@ -167,7 +167,7 @@ record SeedTree(PinnedFile root) implements SeedRule.Tree {
   }
 
   /// Moves a result of [#copy] to its path.
-  void put(PinnedFile spare, String name, String path) throws IOException {
+  void put(PathHandle spare, String name, String path) throws IOException {
     ensure(SeedManifests.parent(path), true);
     try (var parent = parent(path)) {
       spare.move(name, parent, name(path));
@@ -197,9 +197,9 @@ record SeedTree(PinnedFile root) implements SeedRule.Tree {
         var file = from.child(name(path));
         var to = kept.parent(path)) {
       var type = file.stat().type();
-      if (type == PinnedFile.Type.DIRECTORY && children(path).isEmpty()) {
+      if (type == PathHandle.Type.DIRECTORY && children(path).isEmpty()) {
         from.delete(name(path), type);
-      } else if (isReplaced && type == PinnedFile.Type.REGULAR) {
+      } else if (isReplaced && type == PathHandle.Type.REGULAR) {
         to.makeHardLink(name(path), file).close();
       } else {
         from.move(name(path), to, name(path));

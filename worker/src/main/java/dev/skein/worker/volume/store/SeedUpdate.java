@@ -7,7 +7,7 @@ import static dev.skein.proto.v1.SeedAction.SEED_ACTION_REMOVE;
 import static dev.skein.proto.v1.SeedAction.SEED_ACTION_SKIP;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.Programs;
 import dev.skein.model.SeedManifests;
 import dev.skein.model.UserText;
@@ -45,7 +45,7 @@ record SeedUpdate(VolumeStore store, Volume volume, SeedTree tree, SeedRecord re
     // New files are made beside the volume, where a full disk or a crash does no harm.
     var next = SeedRecord.beside(volume, "seed.next");
     FileTree.delete(next);
-    try (var spare = PinnedFile.open(Files.createDirectory(next))) {
+    try (var spare = PathHandle.open(Files.createDirectory(next))) {
       var copies = new HashMap<String, String>();
       for (var entry : manifest.getContentsMap().entrySet()) {
         if (!record.at(entry.getKey()).equals(Set.of(entry.getValue()))) {
@@ -116,7 +116,7 @@ record SeedUpdate(VolumeStore store, Volume volume, SeedTree tree, SeedRecord re
     if (paths.isEmpty()) {
       return;
     }
-    try (var kept = PinnedFile.open(store.keepFiles(volume.getName(), KEEP))) {
+    try (var kept = PathHandle.open(store.keepFiles(volume.getName(), KEEP))) {
       for (var path : paths) {
         if (SeedManifests.isWithin(SeedManifests.parent(path), paths)) {
           continue;

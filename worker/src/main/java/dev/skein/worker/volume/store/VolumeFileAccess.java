@@ -2,7 +2,7 @@ package dev.skein.worker.volume.store;
 
 import dev.skein.host.archive.ConfinedTree;
 import dev.skein.host.file.FileTree;
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.model.Mounts;
 import dev.skein.proto.v1.CopyRequest;
 import java.io.IOException;
@@ -105,7 +105,7 @@ public record VolumeFileAccess(VolumeStore store) {
 
   private static void inside(String name, Path directory, List<String> mounted, Work work)
       throws IOException {
-    try (var root = PinnedFile.open(directory)) {
+    try (var root = PathHandle.open(directory)) {
       work.run(new ConfinedTree(root, mounted));
       if (!Files.exists(directory) || !Files.isSameFile(directory, root.path())) {
         throw new IOException("volume " + name + " was moved, replaced or removed during the copy");

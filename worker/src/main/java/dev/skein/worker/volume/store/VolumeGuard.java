@@ -1,7 +1,7 @@
 package dev.skein.worker.volume.store;
 
 import com.google.gson.Gson;
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -189,7 +189,8 @@ public final class VolumeGuard {
     var file = departureFile(name);
     return Files.exists(file)
         ? new Gson()
-            .fromJson(new String(CheckedFile.read(file), StandardCharsets.UTF_8), MovedAway.class)
+            .fromJson(
+                new String(ChecksummedFile.read(file), StandardCharsets.UTF_8), MovedAway.class)
         : null;
   }
 
@@ -199,7 +200,7 @@ public final class VolumeGuard {
     var left = departure(name);
     if (left != null && restoreIndex <= left.restoreIndex) {
       var rest = new MovedAway(left.target, left.restoreIndex, List.of(), left.replicas);
-      CheckedFile.write(departureFile(name), rest.bytes(), true);
+      ChecksummedFile.write(departureFile(name), rest.bytes(), true);
     } else {
       forgetDeparture(name);
     }

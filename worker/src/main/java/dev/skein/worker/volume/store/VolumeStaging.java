@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.model.Mounts;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.RetiredVolume;
@@ -226,7 +226,7 @@ public final class VolumeStaging {
           var description =
               restores(job) && (store.exists(name) || !Files.exists(file))
                   ? store.description(name)
-                  : Volume.parseFrom(CheckedFile.read(file)).toBuilder()
+                  : Volume.parseFrom(ChecksummedFile.read(file)).toBuilder()
                       .clearOptions()
                       .removeLabels(VolumeStore.ANONYMOUS)
                       .build();
@@ -276,9 +276,9 @@ public final class VolumeStaging {
       var data = root.resolve(name).resolve("_data");
       var old = markRetired(job).resolve(name).resolve("_data");
       disk.makeDirectory(old);
-      try (var from = PinnedFile.open(staged.resolve("_data"));
-          var to = PinnedFile.open(data);
-          var kept = PinnedFile.open(old)) {
+      try (var from = PathHandle.open(staged.resolve("_data"));
+          var to = PathHandle.open(data);
+          var kept = PathHandle.open(old)) {
         for (var path : job.getPathsList()) {
           new SeedTree(to).take(path, new SeedTree(from), new SeedTree(kept));
         }

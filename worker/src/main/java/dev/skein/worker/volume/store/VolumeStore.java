@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.host.process.Programs;
@@ -259,7 +259,8 @@ public final class VolumeStore {
   }
 
   private Volume write(Volume volume) throws IOException {
-    CheckedFile.write(root.resolve(volume.getName()).resolve("volume"), volume.toByteArray(), true);
+    ChecksummedFile.write(
+        root.resolve(volume.getName()).resolve("volume"), volume.toByteArray(), true);
     return get(volume.getName());
   }
 
@@ -323,7 +324,7 @@ public final class VolumeStore {
   public Volume get(String name) throws IOException {
     var file = existing(name).resolve("volume");
     try {
-      return Volume.parseFrom(CheckedFile.read(file)).toBuilder()
+      return Volume.parseFrom(ChecksummedFile.read(file)).toBuilder()
           .setName(name)
           .setMountpoint(file.resolveSibling("_data").toString())
           .build();
@@ -379,7 +380,7 @@ public final class VolumeStore {
           var keeper = guard.keeper(name);
           var users = keeper.isEmpty() ? users(name) : List.of(keeper);
           if (users.isEmpty()) {
-            var wasDisk = DiskBase.of(directory.resolve("_data")) != null;
+            var wasDisk = BaseImageRecord.of(directory.resolve("_data")) != null;
             delete(directory);
             if (wasDisk) {
               disksChanged();

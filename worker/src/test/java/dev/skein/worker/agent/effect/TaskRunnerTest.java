@@ -13,10 +13,10 @@ import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.TaskStateMachine;
 import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
-import dev.skein.worker.runtime.ExitStatus;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.secret.MemoryDirectories;
-import dev.skein.worker.secret.TaskFiles;
+import dev.skein.worker.secret.TaskSecrets;
+import dev.skein.worker.secret.TmpfsDirectories;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
@@ -44,7 +44,7 @@ final class TaskRunnerTest {
   private final Map<String, TaskEvent> events = new ConcurrentHashMap<>();
   private final Semaphore told = new Semaphore(0);
   private final Semaphore begun = new Semaphore(0);
-  private final BlockingQueue<CompletableFuture<ExitStatus>> stopping = new LinkedBlockingQueue<>();
+  private final BlockingQueue<CompletableFuture<TaskExit>> stopping = new LinkedBlockingQueue<>();
   private final CountDownLatch go = new CountDownLatch(1);
 
   private WorkerTask task(String id) {
@@ -70,9 +70,9 @@ final class TaskRunnerTest {
     }
 
     @Override
-    public CompletableFuture<ExitStatus> stop(
+    public CompletableFuture<TaskExit> stop(
         String taskId, @Nullable Signal signal, Duration grace) {
-      var exit = new CompletableFuture<ExitStatus>();
+      var exit = new CompletableFuture<TaskExit>();
       stopping.add(exit);
       begun.release();
       return exit;
@@ -86,8 +86,8 @@ final class TaskRunnerTest {
         new Lab.SimulatedPorts(),
         "host",
         blocking,
-        new Prober("127.0.0.1", _ -> Optional.empty(), System::nanoTime),
-        new TaskFiles(new MemoryDirectories("runner-test")),
+        new HealthProber("127.0.0.1", _ -> Optional.empty(), System::nanoTime),
+        new TaskSecrets(new TmpfsDirectories("runner-test")),
         MigrationTracker.NONE,
         new TaskRunner.Timeouts(operation, stop),
         (id, event) -> {
@@ -161,10 +161,10 @@ final class TaskRunnerTest {
       for (var i = 0; i < EXTRA; i++) {
         begun.acquire();
         assertThat(stopping).hasSizeLessThanOrEqualTo(TaskRunner.STOPS_MAX);
-        stopping.take().complete(ExitStatus.of(0, false, Instant.EPOCH));
+        stopping.take().complete(TaskExit.of(0, false, Instant.EPOCH));
       }
       begun.acquire(TaskRunner.STOPS_MAX);
-      stopping.forEach(each -> each.complete(ExitStatus.of(0, false, Instant.EPOCH)));
+      stopping.forEach(each -> each.complete(TaskExit.of(0, false, Instant.EPOCH)));
     }
     assertThat(events).hasSize(TaskRunner.STOPS_MAX + EXTRA);
   }

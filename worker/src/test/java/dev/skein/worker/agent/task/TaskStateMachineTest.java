@@ -31,7 +31,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
-import dev.skein.worker.runtime.ExitStatus;
+import dev.skein.worker.runtime.TaskExit;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -330,7 +330,7 @@ public final class TaskStateMachineTest {
 
   @Test
   void aChildThatRanOutOfMemoryIsMentionedHoweverTheTaskEnds() {
-    var exited = TaskEvent.Exited.of(ExitStatus.of(0, true, NOW));
+    var exited = TaskEvent.Exited.of(TaskExit.of(0, true, NOW));
     var running = published();
 
     var complete = on(running, exited);
@@ -338,7 +338,7 @@ public final class TaskStateMachineTest {
     assertThat(complete.status().getErr()).contains("out of memory");
     assertThat(on(on(running, desired(running, TASK_STATE_SHUTDOWN)), exited).status().getErr())
         .contains("out of memory");
-    assertThat(on(running, TaskEvent.Exited.of(ExitStatus.of(0, false, NOW))).status().getErr())
+    assertThat(on(running, TaskEvent.Exited.of(TaskExit.of(0, false, NOW))).status().getErr())
         .isEmpty();
   }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.model.ImageName;
-import dev.skein.model.Proxies;
+import dev.skein.model.OutboundProxies;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -29,9 +29,10 @@ class ProxiesTest {
     try (var proxy = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       var heard = new CompletableFuture<String>();
       Thread.ofPlatform().daemon().start(() -> tunnel(proxy, heard));
-      var proxies = new Proxies(Map.of("HTTPS_PROXY", "http://127.0.0.1:" + proxy.getLocalPort()));
+      var proxies =
+          new OutboundProxies(Map.of("HTTPS_PROXY", "http://127.0.0.1:" + proxy.getLocalPort()));
       var registry =
-          new Registries(Path.of("/nonexistent"), proxies.environment())
+          new RegistryConfig(Path.of("/nonexistent"), proxies.environment())
               .open(ImageName.parse("registry.test/image"), List::of, Duration.ZERO);
 
       assertThatThrownBy(registry::currentDigest).isInstanceOf(IOException.class);
@@ -73,7 +74,7 @@ class ProxiesTest {
   })
   void theVariablesMeanWhatTheyMeanToDocker(String address, String proxy) throws Exception {
     var proxies =
-        new Proxies(
+        new OutboundProxies(
             Map.of(
                 "HTTPS_PROXY", "http://secure:3128",
                 "http_proxy", "plain",

@@ -9,10 +9,10 @@ import dev.skein.host.process.Polling;
 import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
@@ -200,7 +200,7 @@ public final class ContainerLab {
     }
   }
 
-  public static ExitStatus exitOf(RunningTask task) throws Exception {
+  public static TaskExit exitOf(RunningTask task) throws Exception {
     return task.exit().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 

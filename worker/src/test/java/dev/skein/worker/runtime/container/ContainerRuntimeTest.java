@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
@@ -111,7 +111,7 @@ class ContainerRuntimeTest {
             () -> lab.run(ContainerLab.task("no-user", lab.image, "id").withUser("nobody")))
         .isInstanceOf(RuntimeRejection.class)
         .hasMessageContaining("the image has no user \"nobody\"");
-    var slow = new Limits(5_000_000, 0, 0);
+    var slow = new CgroupLimits(5_000_000, 0, 0);
     assertThatThrownBy(
             () -> lab.run(ContainerLab.task("no-time", lab.image, "id").withLimits(slow)))
         .isInstanceOf(RuntimeRejection.class)
@@ -165,7 +165,7 @@ class ContainerRuntimeTest {
 
   @Test
   void limitsHoldAndMemoryThatRanOutIsTold() throws Exception {
-    var limits = new Limits(500_000_000, 16 << 20, 20);
+    var limits = new CgroupLimits(500_000_000, 16 << 20, 20);
     var greedy =
         ContainerLab.task("greedy", lab.image, "sh", "-c", "tail /dev/zero").withLimits(limits);
     var exit = ContainerLab.exitOf(lab.run(greedy));

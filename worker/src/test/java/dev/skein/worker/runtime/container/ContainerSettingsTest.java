@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.sandbox.Layers;
@@ -103,7 +103,8 @@ class ContainerSettingsTest {
 
   @Test
   void aMemoryLimitCoversSwapOnlyWhereTheKernelCountsIt() throws Exception {
-    var task = ContainerLab.task("swap", lab.image, "true").withLimits(new Limits(0, 16 << 20, 0));
+    var task =
+        ContainerLab.task("swap", lab.image, "true").withLimits(new CgroupLimits(0, 16 << 20, 0));
     var user = new ContainerUser(0, 0, Set.of());
     assertThat(OciSpec.of(task, null, user, "/", true).toString())
         .contains("\"memory\":{\"limit\":16777216,\"swap\":16777216}");

@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.net.Namespace;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.testing.ReleaseOnly;
@@ -66,7 +66,7 @@ class SystemBootTest {
     return lab.run(
         TaskSpec.of(ID, List.of())
             .withContainer(ContainerOptions.of(spec))
-            .withLimits(new Limits(0, 256L << 20, 0)),
+            .withLimits(new CgroupLimits(0, 256L << 20, 0)),
         new StartResources(
             Map.of(),
             ByteString.EMPTY,

@@ -112,7 +112,7 @@ class TaskLogTest {
     var taskLog = keeper.follow(log, times, NO_OPTIONS);
     var text = "0123456789\n".repeat(100_000);
     var read = new StringBuilder();
-    try (var reader = new RawReader(taskLog, Map.of())) {
+    try (var reader = new RawLogReader(taskLog, Map.of())) {
       write(taskLog, 1, LogStream.STDOUT, text);
       for (var chunk = reader.next(false); chunk != null; chunk = reader.next(false)) {
         read.append(chunk.bytes().toStringUtf8());
@@ -175,7 +175,7 @@ class TaskLogTest {
 
   @Test
   void aLineThatComesWhileTheTimeIsTakenIsNotDatedBeforeItWasWritten() throws Exception {
-    var stream = new StreamLog(log.resolve("stdout"), times.resolve("stdout"), SMALL);
+    var stream = new LogStreamFile(log.resolve("stdout"), times.resolve("stdout"), SMALL);
     write(LogStream.STDOUT, "first\n");
     stream.observe(
         () -> {
@@ -348,7 +348,7 @@ class TaskLogTest {
     assertThat(lines).hasSize(60_000 - first);
     assertThat(lines.getLast()).isEqualTo("line 59999");
     assertThat(lines.get(1)).isEqualTo("line " + (first + 1));
-    assertThat(Files.size(times.resolve("stdout"))).isLessThan(ArrivalIndex.MAX_PAIRS * 16L);
+    assertThat(Files.size(times.resolve("stdout"))).isLessThan(LogTimeIndex.MAX_PAIRS * 16L);
 
     var reopened = new LogRotator(SMALL, InstantSource.system());
     assertThat(lines(reopened.ended(log, times), LogOptions.ALL)).isEqualTo(lines);
@@ -387,10 +387,10 @@ class TaskLogTest {
       assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("first");
       try (var file = FileChannel.open(log.resolve("stdout"), StandardOpenOption.WRITE)) {
         var kept = "kept\n".repeat(40_000).getBytes(StandardCharsets.UTF_8);
-        file.write(ByteBuffer.wrap(kept), StreamCursor.HELD_BYTES_MAX);
+        file.write(ByteBuffer.wrap(kept), LogCursor.HELD_BYTES_MAX);
       }
       taskLog.observe();
-      assertThat(reader.next()).extracting(LogEntry::line).isEqualTo(StreamCursor.GAP);
+      assertThat(reader.next()).extracting(LogEntry::line).isEqualTo(LogCursor.GAP);
       assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("kept");
     }
   }
@@ -402,7 +402,7 @@ class TaskLogTest {
     var afterA = Map.of(LogStream.STDOUT, read(taskLog, LogOptions.ALL).getFirst().end());
     assertThat(lines(taskLog, tail(0).from(afterA))).containsExactly("b", "c");
     write(taskLog, 2, LogStream.STDOUT, "later\n".repeat(50_000));
-    assertThat(lines(taskLog, LogOptions.ALL.from(afterA))).startsWith(StreamCursor.GAP, "later");
+    assertThat(lines(taskLog, LogOptions.ALL.from(afterA))).startsWith(LogCursor.GAP, "later");
   }
 
   @Test
@@ -455,15 +455,15 @@ class TaskLogTest {
 
   @Test
   void oldTimesBecomeCoarserBeyondTheIndexLimit() throws Exception {
-    var stream = new StreamLog(log.resolve("stdout"), times.resolve("stdout"), SMALL);
-    for (var i = 0; i < ArrivalIndex.MAX_PAIRS + 10; i++) {
+    var stream = new LogStreamFile(log.resolve("stdout"), times.resolve("stdout"), SMALL);
+    for (var i = 0; i < LogTimeIndex.MAX_PAIRS + 10; i++) {
       write(LogStream.STDOUT, "\n");
       now.set(START.plusSeconds(i));
       stream.observe(now::get);
     }
-    assertThat(Files.size(times.resolve("stdout"))).isLessThan(ArrivalIndex.MAX_PAIRS * 16L);
+    assertThat(Files.size(times.resolve("stdout"))).isLessThan(LogTimeIndex.MAX_PAIRS * 16L);
     var entries = read(keeper.ended(log, times), LogOptions.ALL);
-    assertThat(entries).hasSize(ArrivalIndex.MAX_PAIRS + 10);
+    assertThat(entries).hasSize(LogTimeIndex.MAX_PAIRS + 10);
     for (var i = 0; i < entries.size(); i++) {
       assertThat(entries.get(i).at()).isBetween(START.plusSeconds(i), START.plusSeconds(i + 1));
     }

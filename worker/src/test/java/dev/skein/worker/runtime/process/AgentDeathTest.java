@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.host.cgroup.CgroupFeature;
-import dev.skein.host.cgroup.Containments;
+import dev.skein.host.cgroup.ContainmentDetector;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.LogEntry;
@@ -71,7 +71,7 @@ class AgentDeathTest {
     var agent = AgentProcess.start(directory, daemonId, true, "exit 0");
     RuntimeLab.await(
         () -> Files.readString(directory.resolve("tasks/t0/exit")).startsWith("exited"));
-    Containments.sweep();
+    ContainmentDetector.sweep();
     assertThat(RuntimeLab.cgroups(daemonId))
         .as("nothing runs there, but its agent lives")
         .isNotEmpty();
@@ -79,7 +79,7 @@ class AgentDeathTest {
     agent.destroyForcibly().waitFor();
     RuntimeLab.await(
         () -> {
-          Containments.sweep();
+          ContainmentDetector.sweep();
           return RuntimeLab.cgroups(daemonId).isEmpty();
         });
   }

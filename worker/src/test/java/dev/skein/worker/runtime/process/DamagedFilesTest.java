@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.TaskSpec;
@@ -145,9 +145,9 @@ class DamagedFilesTest {
     try (var lab = new RuntimeLab(true)) {
       lab.run(TaskSpec.of("task", List.of("sleep", "1000")));
       var file = lab.directory.resolve("tasks/task/spec");
-      var content = CheckedFile.read(file);
+      var content = ChecksummedFile.read(file);
       content[3]++;
-      CheckedFile.write(file, content, false);
+      ChecksummedFile.write(file, content, false);
 
       var exit = RuntimeLab.exitOf(lab.reopen().adopt().get("task"));
 

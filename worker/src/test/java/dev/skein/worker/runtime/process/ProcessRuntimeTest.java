@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.CgroupFeature;
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.StartResources;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -101,7 +101,7 @@ class ProcessRuntimeTest {
       var task = lab.shell("session", "trap; cat /proc/self/status; kill -KILL 0");
       // Killing its own process group does not reach the supervisor, so the code is known.
       assertThat(RuntimeLab.exitOf(task))
-          .extracting(ExitStatus::code, ExitStatus::lost)
+          .extracting(TaskExit::code, TaskExit::lost)
           .containsExactly(137, false);
       assertThat(lab.lines("session"))
           .contains("SigBlk:\t0000000000000000")
@@ -252,7 +252,7 @@ class ProcessRuntimeTest {
       var adopted = lab.runtime().stop("orphan", Signal.CONT, Duration.ofSeconds(20));
       var exit = adopted.get(30, TimeUnit.SECONDS);
       assertThat(exit.lost()).isTrue();
-      assertThat(exit.code()).isEqualTo(ExitStatus.LOST_CODE);
+      assertThat(exit.code()).isEqualTo(TaskExit.LOST_CODE);
       assertThat(exit.message()).contains("its supervisor was killed");
     }
   }
@@ -310,7 +310,7 @@ class ProcessRuntimeTest {
                       "hungry",
                       List.of(
                           "sh", "-c", "x=$(head -c 100000000 /dev/zero | tr '\\0' x); echo ${#x}"))
-                  .withLimits(new Limits(0, 16 << 20, 0)));
+                  .withLimits(new CgroupLimits(0, 16 << 20, 0)));
       assertThat(RuntimeLab.exitOf(hungry).oomKilled()).isTrue();
       assertThat(RuntimeLab.exitOf(hungry).success()).isFalse();
 
@@ -319,13 +319,13 @@ class ProcessRuntimeTest {
               TaskSpec.of(
                       "forking",
                       List.of("sh", "-c", "for i in 1 2 3 4 5 6 7 8; do sleep 60 & done; wait"))
-                  .withLimits(new Limits(0, 0, 5)));
+                  .withLimits(new CgroupLimits(0, 0, 5)));
       assertThat(RuntimeLab.exitOf(forking).success()).isFalse();
       assertThat(lab.lines("forking")).anyMatch(line -> line.contains("fork"));
 
       lab.run(
           TaskSpec.of("busy", List.of("sh", "-c", "while :; do :; done"))
-              .withLimits(new Limits(100_000_000, 0, 0)));
+              .withLimits(new CgroupLimits(100_000_000, 0, 0)));
       RuntimeLab.await(() -> lab.runtime().usage("busy").cpuTime().toMillis() > 50);
       var start = System.nanoTime();
       var before = lab.runtime().usage("busy").cpuTime();

@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.process;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.host.cgroup.Limits;
+import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
@@ -71,9 +71,9 @@ class RejectionTest {
   @Test
   void limitsThatCannotBeEnforcedAreRefused() {
     assertRejected(
-        task("true").withLimits(new Limits(0, 64 << 20, 0)),
+        task("true").withLimits(new CgroupLimits(0, 64 << 20, 0)),
         "memory limit of 67108864 bytes cannot be enforced on this node: cgroups are turned off");
-    assertRejected(task("true").withLimits(new Limits(5, 0, 0)), "too low");
+    assertRejected(task("true").withLimits(new CgroupLimits(5, 0, 0)), "too low");
   }
 
   @Test

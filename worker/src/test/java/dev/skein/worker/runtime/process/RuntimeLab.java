@@ -2,13 +2,13 @@ package dev.skein.worker.runtime.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.host.cgroup.Containment;
+import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
-import dev.skein.worker.runtime.ExitStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.StartResources;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -74,7 +74,7 @@ final class RuntimeLab implements AutoCloseable {
     return run(TaskSpec.of(id, List.of("sh", "-c", script)));
   }
 
-  static ExitStatus exitOf(@Nullable RunningTask task) throws Exception {
+  static TaskExit exitOf(@Nullable RunningTask task) throws Exception {
     return Objects.requireNonNull(task).exit().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
   }
 
@@ -120,19 +120,19 @@ final class RuntimeLab implements AutoCloseable {
 
   /// The live processes that carry the mark of a task of this lab, however they are contained.
   List<Long> processes(String id) throws IOException {
-    return marked(Containment.mark(daemonId, id)::equals);
+    return marked(ProcessContainment.mark(daemonId, id)::equals);
   }
 
   /// Those of all its tasks.
   List<Long> processes() throws IOException {
-    return marked(mark -> mark.startsWith(Containment.mark(daemonId, "")));
+    return marked(mark -> mark.startsWith(ProcessContainment.mark(daemonId, "")));
   }
 
   private static List<Long> marked(Predicate<String> mark) throws IOException {
     return ProcFs.processes().stream()
         .filter(ProcessStat::alive)
         .map(ProcessStat::pid)
-        .filter(pid -> ProcFs.variable(pid, Containment.MARK_NAME).filter(mark).isPresent())
+        .filter(pid -> ProcFs.variable(pid, ProcessContainment.MARK_NAME).filter(mark).isPresent())
         .toList();
   }
 

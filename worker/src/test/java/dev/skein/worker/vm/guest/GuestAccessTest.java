@@ -8,7 +8,7 @@ import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecConfig;
-import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.ExecProcess;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -133,13 +133,13 @@ class GuestAccessTest {
     assertThatThrownBy(() -> access(true).exec(command.toBuilder().setUser("web").build()))
         .hasMessageContaining("user or directory");
     try (var running = access(true).exec(command)) {
-      running.write(ByteString.copyFrom(new byte[GuestCommand.INPUT_BYTES_MAX + 1]));
+      running.write(ByteString.copyFrom(new byte[GuestExec.INPUT_BYTES_MAX + 1]));
       assertThat(running.await()).isEqualTo(126);
       readUntil(running.outputs().getLast(), "input exceeds 1 MiB");
     }
   }
 
-  private static String readUntil(UserCommand.Output output, String wanted) throws Exception {
+  private static String readUntil(ExecProcess.Output output, String wanted) throws Exception {
     var text = "";
     while (!text.contains(wanted)) {
       text += Objects.requireNonNull(output.read(), text).toString(ISO_8859_1);

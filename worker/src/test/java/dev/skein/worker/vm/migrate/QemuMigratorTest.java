@@ -13,9 +13,9 @@ import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.agent.Lab;
 import dev.skein.worker.agent.session.LeaderCalls;
+import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.PeerTls;
 import dev.skein.worker.transfer.TransferConfig;
-import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.VmLab;
 import dev.skein.worker.volume.job.VolumeCopier;
@@ -65,7 +65,7 @@ class QemuMigratorTest {
 
   private final class Node {
     final VmLab lab = new VmLab();
-    final Transfers transfers;
+    final NodeTransfers transfers;
     volatile String peer;
     QemuMigrator migrator;
 
@@ -80,7 +80,8 @@ class QemuMigratorTest {
       var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
       var config =
           new TransferConfig(address, 0, secured, InstantSource.system(), System::nanoTime);
-      transfers = new Transfers(config, lab.containers.directory, new LeaderCalls(Optional::empty));
+      transfers =
+          new NodeTransfers(config, lab.containers.directory, new LeaderCalls(Optional::empty));
       migrator = open();
     }
 

@@ -8,7 +8,7 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.CreateVolumeRequest;
@@ -89,7 +89,7 @@ class VolumeJobExecutorTest {
   private VolumeQueryHandler answers;
   private long index;
 
-  private final class Scripted implements VolumeCopier, Migrator, BackupEngine {
+  private final class Scripted implements VolumeCopier, VmMigrator, BackupEngine {
     @Override
     public void check(RepositoryAccess repository) {}
 
@@ -167,7 +167,7 @@ class VolumeJobExecutorTest {
           throw ending.equals("full") ? new PermanentFailure(ending) : new IOException(ending);
         }
         Files.createDirectories(staging.resolve("db/_data"));
-        CheckedFile.write(staging.resolve("db/volume"), new byte[0], false);
+        ChecksummedFile.write(staging.resolve("db/volume"), new byte[0], false);
         return 42;
       } finally {
         pulling.decrementAndGet();

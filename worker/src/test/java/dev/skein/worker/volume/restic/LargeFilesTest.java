@@ -2,7 +2,7 @@ package dev.skein.worker.volume.restic;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.worker.volume.copy.LocalCopy;
+import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -22,7 +22,7 @@ class LargeFilesTest {
     var file = volume.resolve(name);
     Files.createDirectories(file.getParent());
     var time = Files.getLastModifiedTime(Files.createFile(file));
-    var copy = new LocalCopy(place);
+    var copy = new LocalVolumeCopy(place);
     copy.begin(volume, Instant.now());
     var copied = copy.directory().resolve(name);
     var bytes = new byte[2 << 20];

@@ -206,7 +206,7 @@ class ResticBackupsTest {
     var task = writer("limit", "limit");
     var job = lab.order(BACKUP_CONSISTENCY_FREEZE, "limit-a").getJob();
     var users =
-        new VolumeUsers(
+        new VolumeFreezer(
             containers.runtime(),
             BackupLab.vms(containers.runtime(), containers.directory),
             job,
@@ -223,7 +223,7 @@ class ResticBackupsTest {
                 users.whileFrozen(
                     Duration.ofMinutes(1),
                     _ -> containers.runtime().stop("limit", Signal.KILL, Duration.ZERO).join()))
-        .isInstanceOf(VolumeUsers.TaskChangedException.class);
+        .isInstanceOf(VolumeFreezer.TaskChangedException.class);
     assertThat(task.exit().get().signal()).isEqualTo(Signal.KILL);
 
     writer("adopted", "adopted");
@@ -278,27 +278,28 @@ class ResticBackupsTest {
     writer("command", "command");
     var job =
         lab.order(BACKUP_CONSISTENCY_COMMAND, "command-a").getJobBuilder().setBackupService("db");
-    command(job, "echo dump >/a/dump").runCommand(VolumeUsers.COMMAND_LIMIT);
+    command(job, "echo dump >/a/dump").runCommand(VolumeFreezer.COMMAND_LIMIT);
     assertThat(lab.data("command-a").resolve("dump")).hasContent("dump");
 
     assertThatThrownBy(
             () ->
                 command(job, "seq 99999; echo no room; exit 4")
-                    .runCommand(VolumeUsers.COMMAND_LIMIT))
+                    .runCommand(VolumeFreezer.COMMAND_LIMIT))
         .hasMessageContaining("exit code 4")
         .hasMessageEndingWith("99999\\nno room");
     assertThatThrownBy(() -> command(job, "sleep 999").runCommand(Duration.ofMillis(1)))
         .hasMessageContaining("was killed after 1ms");
     assertThatThrownBy(
             () ->
-                command(job.setBackupService("web"), "true").runCommand(VolumeUsers.COMMAND_LIMIT))
+                command(job.setBackupService("web"), "true")
+                    .runCommand(VolumeFreezer.COMMAND_LIMIT))
         .hasMessageContaining("no task of web runs");
     containers.runtime().remove("command");
   }
 
-  private static VolumeUsers command(VolumeJob.Builder job, String script) {
+  private static VolumeFreezer command(VolumeJob.Builder job, String script) {
     job.getBackupBuilder().clearCommand().addAllCommand(List.of("sh", "-c", script));
-    return new VolumeUsers(
+    return new VolumeFreezer(
         containers.runtime(),
         BackupLab.vms(containers.runtime(), containers.directory),
         job.build(),

@@ -18,10 +18,10 @@ class VmFreezeTest {
       var image = lab.image(VmLab.HALT);
       lab.run(VmLab.task("frozen", image, "", VmLab.volume("root", "/", 0)));
       var job = VolumeJob.newBuilder().addVolumes("root").build();
-      new VolumeUsers(lab.containers.runtime(), lab.runtime(), job, InstantSource.system())
+      new VolumeFreezer(lab.containers.runtime(), lab.runtime(), job, InstantSource.system())
           .whileFrozen(Duration.ofMinutes(1), watch -> watch.tick(0));
       var users =
-          new VolumeUsers(lab.containers.runtime(), lab.runtime(), job, InstantSource.system());
+          new VolumeFreezer(lab.containers.runtime(), lab.runtime(), job, InstantSource.system());
       assertThat(users.unflushed())
           .singleElement()
           .asString()

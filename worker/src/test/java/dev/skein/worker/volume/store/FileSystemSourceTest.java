@@ -106,7 +106,7 @@ class FileSystemSourceTest {
   @Tag("root")
   void theCallMountsAFileSystem(@TempDir Path point) throws Exception {
     var source = new FileSystemSource("tmpfs", "called", List.of("ro", "rw", "noexec", "size=8k"));
-    var mounting = MountCall.process(source, point);
+    var mounting = MountHelper.process(source, point);
     var script = "\"$@\" && grep ^called /proc/mounts";
     mounting.command().addAll(0, List.of("unshare", "--mount", "sh", "-c", script, "sh"));
     try (var output = mounting.redirectErrorStream(true).start().getInputStream()) {

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.gson.Gson;
-import dev.skein.host.file.CheckedFile;
-import dev.skein.host.file.PinnedFile;
+import dev.skein.host.file.ChecksummedFile;
+import dev.skein.host.file.PathHandle;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.SeedManifest;
 import dev.skein.proto.v1.Volume;
@@ -149,10 +149,10 @@ class SeedImageTest {
   @Test
   void tasksThatComeAtOnceCompleteWhatACrashLeft() throws Exception {
     Files.writeString(data.resolve("a"), "1");
-    try (var root = PinnedFile.open(data)) {
+    try (var root = PathHandle.open(data)) {
       var either = Set.of("", new SeedTree(root).content("a"));
       var halfway = Map.of("seed", "", "contents", Map.of("a", either, "b", either));
-      CheckedFile.write(
+      ChecksummedFile.write(
           data.resolveSibling(SeedRecord.FILE),
           new Gson().toJson(halfway).getBytes(StandardCharsets.UTF_8),
           false);

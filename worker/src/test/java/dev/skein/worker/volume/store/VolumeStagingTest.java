@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
 import dev.skein.model.Times;
@@ -440,7 +440,7 @@ class VolumeStagingTest {
       var staged = staging.staging(RESTORE).resolve(name);
       Files.createDirectory(staged.resolve("_data"));
       Files.createSymbolicLink(staged.resolve("users"), directory);
-      CheckedFile.write(staged.resolve("volume"), told.build().toByteArray(), false);
+      ChecksummedFile.write(staged.resolve("volume"), told.build().toByteArray(), false);
     }
     staging.complete(RESTORE);
     staging.place(RESTORE);

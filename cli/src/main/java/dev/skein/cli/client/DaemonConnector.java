@@ -1,0 +1,107 @@
+package dev.skein.cli.client;
+
+import java.io.IOException;
+import java.net.UnknownHostException;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.util.List;
+import java.util.StringJoiner;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/// Opens the connections of an [EngineClient], and says what to do if it can't. Not thread-safe.
+final class DaemonConnector {
+  private final @Nullable TlsFiles tls;
+  private DaemonAddress endpoint;
+  private @Nullable ApiLogin login;
+
+  DaemonConnector(DaemonAddress endpoint, @Nullable TlsFiles tls) {
+    this.endpoint = endpoint;
+    this.tls = tls;
+  }
+
+  void use(@Nullable ApiLogin given) {
+    login = given;
+  }
+
+  /// With a token, this is the manager that answered last.
+  DaemonAddress endpoint() {
+    return endpoint;
+  }
+
+  HttpConnection connect() throws UnreachableException {
+    if (login != null && endpoint instanceof DaemonAddress.Tcp && tls == null) {
+      return connectToManager(login);
+    }
+    try {
+      return HttpConnection.open(endpoint, tls, login == null ? null : login.token());
+    } catch (IOException e) {
+      throw new UnreachableException(
+          "Cannot connect to the Skein daemon at " + endpoint + ". " + advice(e), e);
+    }
+  }
+
+  /// Tries the token's addresses in turn, or the one that the user has named.
+  private HttpConnection connectToManager(ApiLogin as) throws UnreachableException {
+    StringJoiner failures = new StringJoiner("; ");
+    for (DaemonAddress each : as.endpoint() == null ? List.of(endpoint) : as.endpoints()) {
+      try {
+        HttpConnection opened = HttpConnection.open(each, null, as.token());
+        endpoint = each;
+        as.reached(each);
+        return opened;
+      } catch (IOException e) {
+        failures.add(
+            each
+                + " ("
+                + (e instanceof UnknownHostException ? "no such host" : e.getMessage())
+                + ")");
+      }
+    }
+    throw new UnreachableException(
+        "Cannot connect to a manager at %s. The token was not sent. Check the cluster's --api-port and --api-name, or name a manager in SKEIN_HOST."
+            .formatted(failures),
+        null);
+  }
+
+  private String advice(IOException e) {
+    if (endpoint instanceof DaemonAddress.Unix) {
+      if (login != null && login.token().addresses().isEmpty() && !isDenied(e)) {
+        return "The token names no manager, because it was made while no API port was open: set"
+            + " SKEIN_HOST=tcp://MANAGER:PORT.";
+      }
+      return isDenied(e)
+          ? "You may not use this socket: run as its owner or as root."
+          : "Is the daemon running?" + DevClusterFinder.sudoAdvice();
+    }
+    if (endpoint instanceof DaemonAddress.Ssh) {
+      return String.valueOf(e.getMessage());
+    }
+    if (e instanceof FileSystemException file) {
+      return "The TLS file %s %s."
+          .formatted(
+              file.getFile(),
+              e instanceof NoSuchFileException ? "does not exist" : "can't be read");
+    }
+    if (e instanceof SSLException) {
+      Throwable cause = e;
+      while (cause.getCause() != null) {
+        cause = cause.getCause();
+      }
+      return "The TLS handshake failed: %s. Check that this is the port of the daemon's --api-listen, and that both sides' certificates come from one authority."
+          .formatted(cause.getMessage());
+    }
+    return "Is the daemon running? (" + e.getMessage() + ")";
+  }
+
+  String plainTcpAdvice() {
+    return endpoint instanceof DaemonAddress.Tcp && tls == null && login == null
+        ? " A daemon accepts TCP only with TLS: set SKEIN_CERT_PATH, or use --tlscacert, --tlscert"
+            + " and --tlskey. For a manager's --api-port, set SKEIN_TOKEN."
+        : "";
+  }
+
+  private static boolean isDenied(IOException e) {
+    return e.getMessage() != null && e.getMessage().contains("Permission denied");
+  }
+}

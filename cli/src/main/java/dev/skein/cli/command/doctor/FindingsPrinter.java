@@ -1,0 +1,79 @@
+package dev.skein.cli.command.doctor;
+
+import dev.skein.cli.format.Listing;
+import dev.skein.proto.v1.Diagnosis.Finding;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.StringJoiner;
+import org.jspecify.annotations.Nullable;
+
+/// The findings of `skein doctor` and `skein network doctor`, for printing.
+final class FindingsPrinter {
+  static final String FAILED = "FAILED";
+  static final String WARNING = "WARNING";
+  static final String SKIPPED = "skipped";
+  static final String OK = "ok";
+
+  private record Row(String node, String check, String result, String detail) {}
+
+  private final List<Row> all = new ArrayList<>();
+
+  /// Adds the findings of a daemon. An unknown severity counts as a failure.
+  void add(List<Finding> findings) {
+    for (Finding each : findings) {
+      String result =
+          switch (each.getSeverity()) {
+            case SEVERITY_WARNING -> WARNING;
+            case SEVERITY_SKIPPED -> SKIPPED;
+            case SEVERITY_UNSPECIFIED, UNRECOGNIZED -> each.getPassed() ? OK : FAILED;
+          };
+      add(each.getNode(), each.getCheck(), result, each.getDetail());
+    }
+  }
+
+  void add(String node, String check, String result, String detail) {
+    all.add(new Row(node, check, result, detail));
+  }
+
+  long count(String result) {
+    return all.stream().filter(each -> each.result().equals(result)).count();
+  }
+
+  /// One row for each finding.
+  ///
+  /// @param columns the template of the default table
+  String render(String columns, @Nullable String format) {
+    return new Listing<Row>(columns, "Check")
+        .field("Node", Row::node)
+        .field("Check", Row::check)
+        .field("Result", Row::result)
+        .field("Detail", Row::detail)
+        .addAll(all)
+        .render(format, false);
+  }
+
+  /// What did not pass, the worst first, and the totals. Nodes with the same finding share it.
+  String summary() {
+    StringBuilder text = new StringBuilder();
+    for (String result : List.of(FAILED, WARNING, SKIPPED)) {
+      Map<Row, StringJoiner> nodes = new LinkedHashMap<>();
+      for (Row each : all) {
+        if (each.result().equals(result)) {
+          nodes
+              .computeIfAbsent(
+                  new Row("", each.check(), result, each.detail()), _ -> new StringJoiner(", "))
+              .add(each.node());
+        }
+      }
+      nodes.forEach(
+          (each, names) ->
+              text.append("%-8s %s: %s\n".formatted(result, names, each.check()))
+                  .append(each.detail().indent(9)));
+    }
+    return text
+        + "%d ok, %d failed, %d with a warning, %d skipped\n"
+            .formatted(count(OK), count(FAILED), count(WARNING), count(SKIPPED));
+  }
+}

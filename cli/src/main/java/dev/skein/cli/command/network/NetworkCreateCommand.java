@@ -1,0 +1,102 @@
+package dev.skein.cli.command.network;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.value.KeyValue;
+import dev.skein.model.Cidr;
+import dev.skein.model.NumericAddress;
+import java.io.IOException;
+
+/// `skein network create`
+final class NetworkCreateCommand {
+  private NetworkCreateCommand() {}
+
+  static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS] NETWORK",
+            "Create an overlay network. Services in it reach each other by name, on any node.")
+        .flags(
+            Flag.string("driver", 'd', "string", "Driver of the network").byDefault("overlay"),
+            Flag.list("subnet", "cidr", "Subnet, or several; by default from the swarm's pool"),
+            Flag.list("gateway", "ip", "Gateway of the subnet; no task gets this address"),
+            Flag.list("ip-range", "cidr", "Part of the subnet that addresses are taken from"),
+            Flag.pairs("aux-address", "Address that no task gets (NAME=IP)"),
+            Flag.bool("attachable", "Let one-off containers join"),
+            Flag.bool("internal", "Give tasks no way out of the swarm"),
+            Flag.bool("ingress", "Create the network of the routing mesh"),
+            Flag.bool("ipv6", "Give tasks an IPv6 address too"),
+            Flag.pairs("label", "Label of the network (KEY=VALUE)"),
+            Flag.pairs("opt", 'o', "Option: encrypted, or com.docker.network.driver.mtu=BYTES"))
+        .examples(
+            "skein network create backend",
+            "skein network create --attachable --subnet 10.20.0.0/16 proxy",
+            "skein network create --internal --opt encrypted db")
+        .calls(NetworkCreateCommand::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    JsonObject spec = new JsonObject();
+    spec.addProperty("Name", arguments.argument(0));
+    spec.addProperty("Driver", arguments.text("driver", "overlay"));
+    spec.addProperty("Attachable", arguments.is("attachable"));
+    spec.addProperty("Internal", arguments.is("internal"));
+    spec.addProperty("Ingress", arguments.is("ingress"));
+    spec.addProperty("EnableIPv6", arguments.is("ipv6"));
+    arguments.copyPairs("label", spec, "Labels");
+    arguments.copyPairs("opt", spec, "Options");
+    Json.make(spec, "IPAM").add("Config", subnets(arguments));
+    JsonElement created = client.post("/networks/create", spec);
+    if (!Json.text(created, "Warning").isEmpty()) {
+      context.warn(Json.text(created, "Warning"));
+    }
+    context.println(Json.text(created, "Id"));
+    return ExitCode.SUCCESS;
+  }
+
+  private static JsonArray subnets(Arguments arguments) {
+    JsonArray subnets = new JsonArray();
+    for (String text : arguments.texts("subnet")) {
+      JsonObject subnet = new JsonObject();
+      subnet.addProperty("Subnet", text);
+      subnets.add(subnet);
+    }
+    arguments.texts("gateway").forEach(each -> setOnce(subnetOf(subnets, each), "Gateway", each));
+    arguments.texts("ip-range").forEach(each -> setOnce(subnetOf(subnets, each), "IPRange", each));
+    for (KeyValue aux : arguments.all("aux-address", KeyValue.class)) {
+      setOnce(
+          Json.make(subnetOf(subnets, aux.value()), "AuxiliaryAddresses"), aux.key(), aux.value());
+    }
+    return subnets;
+  }
+
+  /// The subnet that contains an address or a range.
+  private static JsonObject subnetOf(JsonArray subnets, String address) {
+    var first = NumericAddress.parse(address.split("/", 2)[0]);
+    for (JsonElement subnet : subnets) {
+      Cidr range = UsageException.unless(() -> Cidr.parse(Json.text(subnet, "Subnet")));
+      if (first.filter(range::contains).isPresent()) {
+        return subnet.getAsJsonObject();
+      }
+    }
+    throw new UsageException("no matching subnet for " + address + ": name one with --subnet");
+  }
+
+  private static void setOnce(JsonObject parent, String field, String value) {
+    if (parent.has(field)) {
+      throw new UsageException(
+          "%s is one too many: the subnet's %s is %s"
+              .formatted(value, field, parent.get(field).getAsString()));
+    }
+    parent.addProperty(field, value);
+  }
+}

@@ -1,0 +1,107 @@
+package dev.skein.cli.command.route;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Flag;
+import dev.skein.model.LetterCase;
+import dev.skein.model.RouteCheck;
+import dev.skein.model.TextFile;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// The options for the cluster's routes and its API port. An empty value restores a default.
+public final class ClusterRoutingFlags {
+  private ClusterRoutingFlags() {}
+
+  public static List<Flag> all() {
+    return List.of(
+        Flag.uint("http-port", "Port of the routes' plain HTTP; 80 at first")
+            .reading(Flag::readPositive),
+        Flag.uint("https-port", "Port of the routes' HTTPS; 443 at first")
+            .reading(Flag::readPositive),
+        Flag.string(
+            "route-nodes",
+            "label",
+            "Only nodes with this label (KEY[=VALUE]) serve routes; '' for all"),
+        Flag.list(
+            "trusted-proxy",
+            "cidr",
+            "Proxies whose X-Forwarded-* headers are believed; replaces the list, '' for none"),
+        Flag.string("acme-directory", "url", "The ACME directory of the CA; '' for Let's Encrypt"),
+        Flag.string("acme-email", "address", "E-mail address of the account at the CA"),
+        Flag.of(
+            "acme-ca-root",
+            "file",
+            "Root certificate of a private CA's directory (PEM); '' for the system's",
+            ClusterRoutingFlags::read),
+        Flag.bool("acme-agree-terms", "Agree to the CA's terms; until then nothing contacts it"),
+        Flag.uint("api-port", "The managers' TLS port for tokens and the dashboard; 0 for none"),
+        Flag.list("api-name", "name", "Further names or addresses of that port; '' for none"),
+        Flag.of(
+            "api-route",
+            "host",
+            "Also serve that port as a route of this host; '' for none",
+            text -> text.isBlank() ? "" : RouteCheck.host(text.strip())));
+  }
+
+  private static String read(String file) {
+    try {
+      String text = file.isEmpty() ? "" : TextFile.read(Path.of(file));
+      if (!file.isEmpty() && !text.contains("-----BEGIN CERTIFICATE-----")) {
+        throw new IllegalArgumentException("the file holds no certificate in PEM format");
+      }
+      return text;
+    } catch (IOException e) {
+      throw new IllegalArgumentException(e.getMessage(), e);
+    }
+  }
+
+  /// Applies the options to the swarm's spec.
+  public static void apply(JsonObject spec, Arguments arguments) {
+    arguments.copy("http-port", spec, "Routing.HTTPPort");
+    arguments.copy("https-port", spec, "Routing.HTTPSPort");
+    arguments.copy("route-nodes", spec, "Routing.NodeLabel");
+    if (arguments.has("trusted-proxy")) {
+      arguments.copy("trusted-proxy", spec, "Routing.TrustedProxies");
+      spec.getAsJsonObject("Routing").add("TrustedProxies", items(arguments, "trusted-proxy"));
+    }
+    String directory = arguments.text("acme-directory");
+    if (directory != null
+        && spec.get("Routing") instanceof JsonObject routing
+        && routing.get("ACME") instanceof JsonObject acme
+        && !directory.equals(acme.has("Directory") ? acme.get("Directory").getAsString() : "")
+        && acme.remove("AgreeTerms") != null
+        && !arguments.has("acme-agree-terms")) {
+      arguments.warn(
+          "another CA has other terms: no certificate is ordered or renewed until you run"
+              + " \"skein swarm update --acme-agree-terms\"");
+    }
+    arguments.copy("acme-directory", spec, "Routing.ACME.Directory");
+    arguments.copy("acme-email", spec, "Routing.ACME.Email");
+    arguments.copy("acme-ca-root", spec, "Routing.ACME.CARoot");
+    arguments.copy("acme-agree-terms", spec, "Routing.ACME.AgreeTerms");
+    arguments.copy("api-port", spec, "API.Port");
+    if (arguments.has("api-port")
+        && spec.get("API") instanceof JsonObject api
+        && api.get("Port").getAsLong() == 0
+        && api.remove("Route") != null) {
+      arguments.warn("without the API port, its route is removed too");
+    }
+    arguments.copy("api-route", spec, "API.Route");
+    if (arguments.has("api-name")) {
+      arguments.copy("api-name", spec, "API.Names");
+      spec.getAsJsonObject("API").add("Names", items(arguments, "api-name"));
+    }
+  }
+
+  /// The values of a flag that may be repeated or have commas, in lower case.
+  private static JsonArray items(Arguments arguments, String flag) {
+    String all = LetterCase.lower(String.join(",", arguments.texts(flag)));
+    return Json.strings(
+        Stream.of(all.split(",")).map(String::strip).filter(each -> !each.isEmpty()).toList());
+  }
+}

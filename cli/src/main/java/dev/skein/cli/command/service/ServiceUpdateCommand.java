@@ -1,0 +1,162 @@
+package dev.skein.cli.command.service;
+
+import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
+
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.value.TemplateRuntime;
+import dev.skein.model.RuntimeKind;
+import java.io.IOException;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/// `skein service update`
+public final class ServiceUpdateCommand {
+  private ServiceUpdateCommand() {}
+
+  static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS] SERVICE [-- COMMAND [ARG...]]",
+            "Change a service and wait until its tasks are replaced. For a process service,"
+                + " COMMAND with its arguments replaces the ones it has.")
+        .flags(ServiceFlags.update())
+        .flags(ImagePinning.FLAGS)
+        .naming(Naming.SERVICES)
+        .examples(
+            "skein service update --image nginx:1.28 web",
+            "skein service update --env-add MODE=fast --publish-add 8443:443 web",
+            "skein service update --route-add example.com/api:8080,strip-prefix,max-body=10m web",
+            "skein service update --update-parallelism 2 --update-delay 10s --force web",
+            "skein service update --update-canary 1 --image nginx:1.28 web",
+            "skein service update web -- skein whoami --port 9000",
+            "skein service update --schedule '*/10 * * * *' --concurrency replace report",
+            "skein service update --rollback web")
+        .calls(ServiceUpdateCommand::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    String name = arguments.argument(0);
+    List<String> command = arguments.positional().subList(1, arguments.positional().size());
+    if (!command.isEmpty() && arguments.beforeSeparator() != 1) {
+      throw new UsageException(
+          "\"" + command.getFirst() + "\" is too many: put -- before a new command");
+    }
+    boolean rollback = arguments.is("rollback");
+    if (rollback) {
+      arguments.warnOfOthers("rollback", "detach", "quiet");
+      if (!command.isEmpty()) {
+        arguments.warn("a new command has no effect with --rollback");
+      }
+    }
+    JsonObject service =
+        rollback
+            ? ServiceRollbackCommands.ROLLBACK.send(context, client, name)
+            : client.change(
+                () -> {
+                  JsonObject read = ServiceCommands.require(client, name);
+                  JsonObject spec = Json.make(read, "Spec");
+                  NetworkFlags.remove(spec, arguments, client);
+                  String before = ImagePinning.image(spec);
+                  edit(context, spec, arguments, command);
+                  ImagePinning.apply(context, arguments, client, spec, before);
+                  SecretAndConfigFlags.apply(spec, arguments, client);
+                  if (mayCostData(spec, arguments)) {
+                    postAfterPreview(context, arguments, client, query(read), spec);
+                  } else {
+                    post(context, client, read, spec, false);
+                  }
+                  return read;
+                });
+    arguments.printWarnings(context);
+    return ServiceCommands.await(context, arguments, client, service, rollback);
+  }
+
+  /// A constraint or a mount can part a replica from its data, and any change can discard a disk.
+  private static boolean mayCostData(JsonObject spec, Arguments arguments) {
+    JsonObject template = Json.object(spec, "TaskTemplate");
+    return Stream.of("constraint-add", "mount-add", "mount-rm").anyMatch(arguments::has)
+        || TemplateRuntime.of(template) == RuntimeKind.VM
+        || Json.flag(template, "ContainerSpec.System");
+  }
+
+  /// Replaces a service's spec, unless it has changed since it was read, and prints the warnings.
+  static void post(
+      CommandContext context,
+      EngineClient client,
+      JsonObject service,
+      JsonObject spec,
+      boolean rollback)
+      throws IOException {
+    RequestTarget query = query(service);
+    if (rollback) {
+      query.with("rollback", "previous");
+    }
+    context.warnOf(client.post(query.toString(), spec));
+  }
+
+  private static RequestTarget query(JsonObject service) {
+    return RequestTarget.of("/services", Json.text(service, "ID")).path("/update").version(service);
+  }
+
+  /// Applies the options to the spec.
+  static void edit(
+      CommandContext context, JsonObject spec, Arguments arguments, List<String> command)
+      throws IOException {
+    ServiceSpecEdit.apply(spec, arguments);
+    if (!command.isEmpty()) {
+      if (arguments.has("args") || arguments.has("entrypoint")) {
+        throw new UsageException("--args and --entrypoint do not go with a new command");
+      }
+      if (TemplateRuntime.of(Json.object(spec, "TaskTemplate")).hasImage()) {
+        throw new UsageException(
+            "only a process service takes a command: use --args, --entrypoint");
+      }
+      Json.set(spec, CONTAINER + "Command", command.subList(0, 1));
+      Json.set(spec, CONTAINER + "Args", command.subList(1, command.size()));
+    }
+    ServiceSpecEdit.addEnvironment(spec, arguments, context.environment());
+    if (arguments.is("force")) {
+      JsonObject template = Json.make(spec, "TaskTemplate");
+      template.addProperty("ForceUpdate", Json.number(template, "ForceUpdate", 0) + 1);
+    }
+  }
+
+  /// Updates a node or a service, after [Confirmation#warnFirst] with what the leader says to that
+  /// update.
+  public static void postAfterPreview(
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      RequestTarget update,
+      JsonObject spec)
+      throws IOException {
+    List<String> told = List.of();
+    try {
+      told =
+          Json.texts(
+              client.post(
+                  "/skein/v1" + update.toString().replaceFirst("/update\\?.*", "/preview"), spec),
+              "Warnings");
+    } catch (ApiException e) {
+      // An older daemon lacks the route, and an older leader the call. They warn afterwards.
+      if (e.status() != 404 && e.status() != 501) {
+        throw e;
+      }
+    }
+    Confirmation.warnFirst(context, arguments, told);
+    Json.texts(client.post(update.toString(), spec), "Warnings").stream()
+        .filter(Predicate.not(told::contains))
+        .forEach(context::warn);
+  }
+}

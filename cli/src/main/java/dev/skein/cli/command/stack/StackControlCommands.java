@@ -1,0 +1,109 @@
+package dev.skein.cli.command.stack;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.command.service.StopStartCommands;
+import dev.skein.cli.command.task.ExecCommand;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.ClientAction;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
+import dev.skein.proto.v1.StopStartRequest;
+import java.io.IOException;
+import java.util.List;
+
+/// `skein stack stop`, `start`, `restart` and `exec`
+final class StackControlCommands {
+  private StackControlCommands() {}
+
+  static Leaf stop() {
+    return leaf(
+        "stop",
+        "Stop services, each after those that depend on it. They keep their replicas and volumes.",
+        "stop");
+  }
+
+  static Leaf start() {
+    return leaf(
+        "start", "Start stopped services in order, and wait until they are healthy.", "start");
+  }
+
+  static Leaf restart() {
+    return leaf(
+        "restart",
+        "Stop services, and start them again in order. Their settings stay as deployed.",
+        "stop",
+        "start");
+  }
+
+  private static Leaf leaf(String name, String description, String... operations) {
+    return Leaf.of("[OPTIONS] [STACK] [SERVICE...]", description)
+        .flags(StackArgument.FLAG, StopStartCommands.TIMEOUT)
+        .flags(ComposeFlags.FLAGS)
+        .naming(Naming.PROJECT)
+        .examples(
+            "skein stack " + name,
+            "skein stack " + name + " web",
+            "skein stack " + name + " shop web db")
+        .calls(
+            ClientAction.needing(
+                "`stack " + name + "`",
+                (context, arguments, client) -> run(context, arguments, client, operations)));
+  }
+
+  private static int run(
+      CommandContext context, Arguments arguments, EngineClient client, String... operations)
+      throws IOException {
+    var target = StackArgument.of(context, arguments);
+    var known = StackLookup.requireServices(client, target.stack()).keySet();
+    var request = StopStartRequest.newBuilder().setRerun(!target.words().isEmpty());
+    for (var word : target.words()) {
+      request.addServices(StackLookup.service(target.stack(), word, known));
+    }
+    StopStartCommands.warnOfStop(context, List.of(operations));
+    for (var operation : operations) {
+      var code =
+          StopStartCommands.follow(
+              context,
+              arguments,
+              client,
+              StackLookup.query(target.stack(), operation),
+              request.build());
+      if (code != ExitCode.SUCCESS) {
+        return code;
+      }
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  static Leaf exec() {
+    return Leaf.of(
+            "[OPTIONS] [STACK] SERVICE COMMAND [ARG...]",
+            "Run a command in a running task of a stack's service, and exit with its code.")
+        .arguments(2, Integer.MAX_VALUE)
+        .flags(
+            StackArgument.FLAG,
+            Flag.uint("index", "The replica's number").byDefault("the first that runs"))
+        .flags(StackRunCommand.FLAGS)
+        .flags(ComposeFlags.FLAGS)
+        .optionsFirst()
+        .naming(Naming.PROJECT)
+        .examples("skein stack exec web sh", "skein stack exec -T db pg_dump app > dump.sql")
+        .calls(
+            (context, arguments, client) -> {
+              var target = StackArgument.of(context, arguments);
+              var known = StackLookup.requireServices(client, target.stack()).keySet();
+              var service = StackLookup.service(target.stack(), target.service(), known);
+              var slot = arguments.has("index") ? "." + arguments.get("index", Long.class) : "";
+              return ExecCommand.run(
+                  context,
+                  arguments,
+                  service + slot,
+                  target.command(),
+                  StackRunCommand.hasTerminal(context, arguments),
+                  StackRunCommand.hasInput(arguments));
+            });
+  }
+}

@@ -1,0 +1,257 @@
+package dev.skein.cli.command.stack;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.DevClusterFinder;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.UnknownOutcomeException;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.compose.model.ComposeProject;
+import dev.skein.cli.compose.model.Diagnostics;
+import dev.skein.cli.compose.read.ComposeFiles;
+import dev.skein.cli.format.HumanUnits;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.FailureMessages;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.LabelRoutes;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.RouteList;
+import dev.skein.proto.v1.StackAction;
+import dev.skein.proto.v1.StackChange;
+import dev.skein.proto.v1.StackService;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/// `skein stack deploy` and `skein stack diff`
+final class StackDeployCommands {
+  private static final String USAGE = "[OPTIONS] [STACK] [SERVICE...]";
+
+  /// The leader answers an identical request with the revision that it has made of the first.
+  private static final int ATTEMPTS = 3;
+
+  private static final List<Flag> FLAGS =
+      List.of(
+          Flag.list("service", 's', "name", "Only this service; can be repeated"),
+          Flag.bool("prune", "Remove the services that are not in the file"),
+          BindConflictCheck.FLAG);
+
+  private StackDeployCommands() {}
+
+  static Leaf deploy() {
+    return Leaf.of(
+            USAGE,
+            "Build a Compose project's images, bring them to the nodes, start the services in"
+                + " order, and wait until all are healthy. The stack's name is the project's,"
+                + " unless you give another.")
+        .flags(ComposeFlags.FLAGS)
+        .flags(FLAGS)
+        .flags(DeploymentImagePinner.FLAGS)
+        .flags(
+            Flag.bool("build", "Build the images even if their files are unchanged"),
+            Flag.bool("rollback-on-failure", "Take the whole stack back if it fails"),
+            Flag.duration("timeout", "Fail if the stack is not healthy by then").byDefault("10m"))
+        .flags(DeploymentProgress.FLAGS)
+        .examples(
+            "skein stack deploy",
+            "skein stack deploy --rollback-on-failure -c compose.yaml -c production.yaml shop",
+            "skein stack deploy --service web")
+        .calls(
+            (context, arguments, client) ->
+                run(context, arguments, client, arguments.is("dry-run")));
+  }
+
+  static Leaf diff() {
+    return Leaf.of(USAGE, "Show what a deployment would change, and which tasks it would replace.")
+        .flags(ComposeFlags.FLAGS)
+        .flags(FLAGS)
+        .flags(DeploymentImagePinner.FLAGS)
+        .flags(
+            Flag.choice("format", "How to print the changes", "text", "json").byDefault("text"),
+            Flag.bool("exit-code", "Exit with 1 if something would change"))
+        .examples("skein stack diff", "skein stack diff --prune -c stack.yml shop")
+        .calls((context, arguments, client) -> run(context, arguments, client, true));
+  }
+
+  private static int run(
+      CommandContext context, Arguments arguments, EngineClient client, boolean dryRun)
+      throws IOException {
+    var words = arguments.positional();
+    var given = words.isEmpty() ? "" : ForEachArgument.requireName(words.getFirst());
+    var chosen = new ArrayList<>(arguments.texts("service"));
+    words.stream().skip(1).forEach(chosen::add);
+
+    var problems = new Diagnostics();
+    var project =
+        ComposeFiles.load(ComposeFlags.options(context, arguments, given, chosen), problems);
+    var binds =
+        new BindConflictCheck(context, arguments, client, project == null ? "" : project.name());
+    var conversion = project == null ? null : binds.convert(project, problems);
+    ComposeFlags.report(context, problems);
+    var stack = requireNonNull(project).name();
+    var request =
+        NetworkFallback.fitted(
+            request(arguments, project, requireNonNull(conversion), chosen), client, context::warn);
+    if (words.size() == 1 && !arguments.has("compose-file") && !arguments.has("file")) {
+      refuseServiceAsStack(client, project, request);
+    }
+
+    adviseOnLocalCluster(context, client, request);
+    var images = new DeploymentImagePinner(context, arguments, client, conversion, request);
+    binds.preview(images.binds());
+    binds.judge(dryRun);
+    images.resolve();
+    if (dryRun) {
+      return ChangePrinter.preview(
+          context,
+          arguments,
+          stack,
+          send(client, images.asTheyWouldBe().setDryRun(true)),
+          binds.changed());
+    }
+    if (images.needPublishing()) {
+      // A build takes long, and moves a tag: first let the leader find the request's errors.
+      var _ = send(client, images.unpublished().setDryRun(true));
+    }
+    var published = images.published();
+    binds.announce(published);
+    var begun = send(client, published);
+    if (begun.getChangesList().stream().anyMatch(StackDeployCommands::mayAddMounts)) {
+      problems.notes().forEach(note -> context.printError(HumanUnits.capital(note) + "."));
+    }
+    var code = DeploymentProgress.follow(context, arguments, stack, begun);
+    var services =
+        request.getContent().getServicesList().stream().map(each -> each.getSpec().getName());
+    DevClusterFinder.portWarnings(client.endpoint(), context.environment(), services.toList())
+        .forEach(context::warn);
+    if (code == ExitCode.SUCCESS
+        && !arguments.is("quiet")
+        && !arguments.is("detach")
+        && hasRoutes(request)) {
+      printUrls(context, stack);
+    }
+    return code;
+  }
+
+  private static boolean hasRoutes(DeployStackRequest request) {
+    return request.getContent().getServicesList().stream()
+        .map(StackService::getSpec)
+        .anyMatch(
+            spec ->
+                spec.getRoutesCount() > 0
+                    || spec.getLabelsMap().keySet().stream().anyMatch(LabelRoutes::isKey));
+  }
+
+  private static void printUrls(CommandContext context, String stack) {
+    try (var client = context.client()) {
+      var routes = client.get("/skein/v1/routes", RouteList.getDefaultInstance());
+      for (var service : StackLookup.services(client, stack)) {
+        for (var route : routes.getRoutesList()) {
+          if (route.getServiceId().equals(service.getId())) {
+            context.announce(route.getServiceName() + " is at " + route.getUrl());
+          }
+        }
+      }
+    } catch (IOException e) {
+      context.warn("the routes can't be listed: " + FailureMessages.message(e));
+    }
+  }
+
+  /// The notes say what has become of mounts, which is news only once.
+  private static boolean mayAddMounts(StackChange change) {
+    return change.getKind() == ObjectKind.OBJECT_KIND_SERVICE
+        && (change.getAction() == StackAction.STACK_ACTION_CREATE
+            || change.getFieldsList().stream()
+                .anyMatch(field -> field.getPath().contains(".Mounts[") && !field.hasBefore()));
+  }
+
+  private static DeployStackRequest request(
+      Arguments arguments, ComposeProject project, ConvertedStack conversion, List<String> chosen) {
+    var stack = project.name();
+    var request =
+        DeployStackRequest.newBuilder()
+            .setName(stack)
+            .setContent(conversion.content())
+            .setPrune(arguments.is("prune"))
+            .setRollbackOnFailure(arguments.is("rollback-on-failure"));
+    project.inactive().forEach(key -> request.addInactive(ConvertedStack.serviceName(stack, key)));
+    if (arguments.number("timeout", 1) <= 0) {
+      throw new UsageException("--timeout must be longer than 0");
+    }
+    arguments.copyDuration("timeout", request::setTimeout);
+    if (request.getPrune() && !chosen.isEmpty()) {
+      throw new UsageException("--prune does not go with single services");
+    }
+    for (var service : chosen) {
+      request.addAllOnly(conversion.withHooks(ConvertedStack.serviceName(stack, service)));
+    }
+    return request.build();
+  }
+
+  /// Without root the deployment could only fail, after its builds and its timeout.
+  private static void adviseOnLocalCluster(
+      CommandContext context, EngineClient client, DeployStackRequest request)
+      throws FailureException {
+    var advice = DevClusterFinder.containerAdvice(client.endpoint(), context.environment());
+    if (advice != null
+        && request.getContent().getServicesList().stream()
+            .anyMatch(each -> RuntimeKind.of(each.getSpec().getTaskTemplate()).hasImage())) {
+      if (!context.root()) {
+        throw new FailureException(advice);
+      }
+      context.warn(advice);
+    }
+  }
+
+  /// Compose's users write `up web` for one service. Here that would start a second stack.
+  private static void refuseServiceAsStack(
+      EngineClient client, ComposeProject project, DeployStackRequest request) throws IOException {
+    var word = request.getName();
+    var names =
+        request.getContent().getServicesList().stream()
+            .map(each -> each.getSpec().getName())
+            .toList();
+    if (names.size() > 1
+        && names.contains(word + "_" + word)
+        && !project.directory().endsWith(word)
+        && StackLookup.services(client, word).isEmpty()) {
+      throw new UsageException(
+          ("%1$s is a service of this project, but the first argument names the stack. For that"
+                  + " service, use --service %1$s; for a new stack of that name, name the file with"
+                  + " -c")
+              .formatted(word));
+    }
+  }
+
+  private static DeployStackResponse send(EngineClient client, DeployStackRequest.Builder request)
+      throws IOException {
+    var target = StackLookup.query(request.getName(), "deploy").toString();
+    for (var attempt = 1; ; attempt++) {
+      try {
+        return StackLookup.call(
+            () -> client.post(target, request.build(), DeployStackResponse.getDefaultInstance()));
+      } catch (UnknownOutcomeException e) {
+        if (attempt == ATTEMPTS) {
+          throw e;
+        }
+      } catch (ApiException e) {
+        // An older daemon refuses the field, and names no orphans.
+        if (request.getInactiveCount() == 0
+            || !String.valueOf(e.getMessage()).contains("Inactive")) {
+          throw e;
+        }
+        request.clearInactive();
+      }
+    }
+  }
+}

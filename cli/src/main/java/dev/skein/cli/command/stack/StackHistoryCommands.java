@@ -1,0 +1,90 @@
+package dev.skein.cli.command.stack;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.format.HumanUnits;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.RevisionSummary;
+import dev.skein.proto.v1.RollbackStackRequest;
+import dev.skein.proto.v1.StackHistory;
+import java.io.IOException;
+
+/// `skein stack history` and `skein stack rollback`
+final class StackHistoryCommands {
+  private StackHistoryCommands() {}
+
+  static Leaf history() {
+    return Leaf.of("[OPTIONS] [STACK]", "List the revisions of a stack, the oldest first.")
+        .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only numbers"))
+        .naming(StackLookup.NAMING)
+        .examples("skein stack history shop")
+        .calls(StackHistoryCommands::list);
+  }
+
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var target = StackLookup.query(StackLookup.name(context, arguments), "history").toString();
+    var history = StackLookup.call(() -> client.get(target, StackHistory.getDefaultInstance()));
+    var listing =
+        new Listing<RevisionSummary>("Revision")
+            .column("Revision", RevisionSummary::getRevision)
+            .column("Created", each -> HumanUnits.ago(each.getCreatedAt(), context.now()))
+            .field("CreatedAt", each -> Times.instant(each.getCreatedAt()).toString())
+            .column("User", RevisionSummary::getUser)
+            .column("State", each -> state(each.getState()))
+            .field("Restores", RevisionSummary::getRestores)
+            .column("Message", RevisionSummary::getMessage);
+    return ListingFlags.print(context, arguments, listing.addAll(history.getRevisionsList()));
+  }
+
+  /// Empty for a stack that only Docker's client has deployed.
+  static String state(DeploymentState state) {
+    return state == DeploymentState.DEPLOYMENT_STATE_UNSPECIFIED ? "" : HumanUnits.word(state);
+  }
+
+  static Leaf rollback() {
+    return Leaf.of(
+            "[OPTIONS] [STACK]",
+            "Take a stack back to an earlier revision, with its configs and secrets. What tasks"
+                + " have written stays as it is.")
+        .flags(
+            Flag.of("to", "revision", "The revision to go back to", Flag::readPositive)
+                .byDefault("the last good one"))
+        .flags(BindConflictCheck.FLAG)
+        .flags(DeploymentProgress.FLAGS)
+        .naming(StackLookup.NAMING)
+        .examples("skein stack rollback shop", "skein stack rollback --dry-run --to 3 shop")
+        .calls(StackHistoryCommands::rollBack);
+  }
+
+  private static int rollBack(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var stack = StackLookup.name(context, arguments);
+    var request =
+        RollbackStackRequest.newBuilder()
+            .setName(stack)
+            .setRevision(arguments.number("to", 0L))
+            .setDryRun(arguments.is("dry-run"))
+            .build();
+    var binds = new BindConflictCheck(context, arguments, client, stack);
+    binds.previewRollback(request.getRevision());
+    binds.judge(request.getDryRun());
+    if (!request.getDryRun()) {
+      binds.announceRollback(request.getRevision());
+    }
+    var target = StackLookup.query(stack, "rollback").toString();
+    var answer =
+        StackLookup.call(
+            () -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
+    return request.getDryRun()
+        ? ChangePrinter.preview(context, arguments, stack, answer, binds.changed())
+        : DeploymentProgress.follow(context, arguments, stack, answer);
+  }
+}

@@ -1,0 +1,227 @@
+package dev.skein.cli.command.volume;
+
+import static dev.skein.cli.command.volume.VolumeBackupCommands.ofNewDaemon;
+import static dev.skein.cli.command.volume.VolumeBackupCommands.post;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.HumanUnits;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.framework.ListingFlags;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.GoDuration;
+import dev.skein.model.Quantity;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ClusterVolume;
+import dev.skein.proto.v1.MoveVolumeRequest;
+import dev.skein.proto.v1.VolumeJobList;
+import dev.skein.proto.v1.VolumeJobStatus;
+import java.io.IOException;
+import java.time.temporal.ChronoUnit;
+import java.util.stream.Collectors;
+
+/// `skein volume move`, `jobs`, `cancel`, `recover` and `discard`.
+public final class VolumeMoveCommands {
+  /// The volumes of all nodes.
+  static final Naming VOLUMES = new Naming("/skein/v1/volumes", "Name");
+
+  private static final String JOBS_ROUTE = "/skein/v1/volume-jobs";
+  private static final Naming JOBS = new Naming(JOBS_ROUTE, "Job.ID");
+
+  /// Measuring or deleting many files takes long.
+  public static final int PATIENCE_SECONDS = 900;
+
+  private VolumeMoveCommands() {}
+
+  static Leaf move() {
+    return Leaf.of(
+            "[OPTIONS] VOLUME",
+            "Copy a volume to another node while its tasks run, stop them, copy and verify the"
+                + " rest, and start them there. Their other volumes move along.")
+        .flags(
+            Flag.string("to", "node", "Node that gets the volume (required)"),
+            Flag.string("from", "node", "Node that has it, if several have a volume of that name"),
+            Flag.of("rate", "bytes", "Copy at most this much in a second", Quantity::bytes),
+            Flag.of(
+                    "keep-old",
+                    "duration",
+                    "How long the old copy stays",
+                    GoDuration::parseWithDays)
+                .byDefault("24h"),
+            Flag.bool("verify-all", "Compare all files' checksums while the tasks are stopped"),
+            Flag.bool("dry-run", "Only check the move, and show what it would take along"))
+        .flags(VolumeJobProgress.FLAGS)
+        .naming(VOLUMES)
+        .examples(
+            "skein volume move data --to w2",
+            "skein volume move data --to w2 --rate 50m --keep-old 7d")
+        .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::beginMove));
+  }
+
+  private static int beginMove(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    if (arguments.text("to", "").isEmpty()) {
+      throw new UsageException("--to is required: name the node that gets the volume");
+    }
+    var request =
+        MoveVolumeRequest.newBuilder()
+            .setTo(arguments.text("to", ""))
+            .setFrom(arguments.text("from", ""))
+            .setVerifyAll(arguments.is("verify-all"))
+            .setDryRun(arguments.is("dry-run"));
+    arguments.all("rate", Long.class).forEach(request::setBytesPerSecond);
+    arguments.copyDuration("keep-old", request::setKeepOld);
+    var name = arguments.name(0);
+    var begun =
+        post(client, RequestTarget.of("/skein/v1/volumes", name).path("/move"), request.build());
+    if (!request.getDryRun()) {
+      return VolumeJobProgress.follow(context, arguments, begun);
+    }
+    begun.getWarningsList().forEach(context::warn);
+    context.println("Would move %s.".formatted(VolumeJobText.move(begun.getJobs(0))));
+    return ExitCode.SUCCESS;
+  }
+
+  static Leaf jobs() {
+    return Leaf.of(
+            "[OPTIONS] [JOB]",
+            "List the moves, backups and restores of volumes and the migrations of machines, the"
+                + " newest first, or follow one of them to its end.")
+        .flags(ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
+        .naming(JOBS)
+        .examples("skein volume jobs", "skein volume jobs 3k9x")
+        .calls(ofNewDaemon(VolumeMoveCommands::showJobs));
+  }
+
+  private static int showJobs(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var follows = !arguments.positional().isEmpty() && !arguments.has("format");
+    var target =
+        arguments.positional().isEmpty()
+            ? RequestTarget.of(JOBS_ROUTE)
+            : RequestTarget.of(JOBS_ROUTE, arguments.name(0));
+    var found = client.get(target, VolumeJobList.getDefaultInstance());
+    if (follows) {
+      return VolumeJobProgress.follow(context, arguments, found);
+    }
+    var full = arguments.is("no-trunc");
+    var listing =
+        new Listing<VolumeJobStatus>("ID")
+            .column("ID", each -> HumanUnits.id(each.getJob().getId(), full))
+            .column("Type", each -> HumanUnits.word(each.getJob().getType()))
+            .column("Volumes", each -> VolumeJobText.volumes(each).replace(", ", ","))
+            .column("From", VolumeJobStatus::getSource)
+            .column("To", VolumeJobStatus::getTarget)
+            .column("Phase", each -> HumanUnits.word(each.getJob().getPhase()))
+            .column("Started", each -> HumanUnits.ago(each.getJob().getCreatedAt(), context.now()))
+            .column("Message", VolumeMoveCommands::message);
+    return ListingFlags.print(context, arguments, listing.addAll(found.getJobsList()));
+  }
+
+  private static String message(VolumeJobStatus status) {
+    return VolumeJobText.hasEnded(status)
+        ? status.getJob().getMessage()
+        : VolumeJobText.activity(status) + VolumeJobText.figures(status);
+  }
+
+  static Leaf cancel() {
+    return Leaf.of(
+            "JOB [JOB...]",
+            "Undo moves, migrations, backups or restores that have not switched to the new copy"
+                + " yet. Their tasks go on with the volumes that they had.")
+        .naming(JOBS)
+        .examples("skein volume cancel 3k9x")
+        .calls(
+            ForEachArgument.calling(
+                (context, _, client, job) -> {
+                  var _ = post(client, RequestTarget.of(JOBS_ROUTE, job).path("/cancel"), null);
+                  context.println(job);
+                }));
+  }
+
+  static Leaf discard() {
+    return Leaf.of(
+            "[OPTIONS] VOLUME|ID",
+            "Delete an old copy that a move or a restore has left, before its time is over. The"
+                + " volume itself stays.")
+        .flags(Flag.string("node", "node", "Node that has the old copy"))
+        .naming(VOLUMES)
+        .examples("skein volume discard data", "skein volume discard --node w1 data")
+        .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::discardCopy));
+  }
+
+  static Leaf recover() {
+    return Leaf.of(
+            "[OPTIONS] COPY|ID VOLUME",
+            "Make a new volume of an old copy, such as the discarded disk of a machine, on the node"
+                + " that has the copy.")
+        .flags(Flag.string("node", "node", "Node that has the old copy"))
+        .naming(VOLUMES)
+        .examples("skein volume recover erp.1 erp")
+        .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::recoverCopy));
+  }
+
+  private static int recoverCopy(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var name = arguments.name(1);
+    var copy = findCopy(context, arguments, client);
+    var _ = client.post(address(copy).path("/recover").with("name", name).toString(), null);
+    context.println(
+        "The old copy of %s is the volume %s on %s."
+            .formatted(copy.getName(), name, copy.getNode()));
+    return ExitCode.SUCCESS;
+  }
+
+  private static int discardCopy(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var copy = findCopy(context, arguments, client);
+    var _ = client.delete(address(copy).toString());
+    context.println("Deleted the old copy of %s on %s.".formatted(copy.getName(), copy.getNode()));
+    return ExitCode.SUCCESS;
+  }
+
+  private static RequestTarget address(ClusterVolume copy) {
+    var below =
+        RequestTarget.of("/skein/v1/nodes", copy.getNodeId()).path("/retired-volumes").toString();
+    return RequestTarget.of(below, copy.getRetired().getId());
+  }
+
+  private static ClusterVolume findCopy(
+      CommandContext context, Arguments arguments, EngineClient client) throws IOException {
+    var asked = arguments.argument(0);
+    var found = ClusterVolumeListing.list(client, arguments.text("node", ""));
+    found.getWarningsList().forEach(context::warn);
+    var copies =
+        found.getVolumesList().stream()
+            .filter(ClusterVolume::hasRetired)
+            .filter(each -> each.getName().equals(asked) || each.getRetired().getId().equals(asked))
+            .toList();
+    if (copies.isEmpty()) {
+      throw new FailureException("no old copy of %s was found".formatted(asked));
+    }
+    if (copies.size() > 1) {
+      var each =
+          copies.stream()
+              .map(
+                  copy ->
+                      copy.getRetired().getId()
+                          + " on "
+                          + copy.getNode()
+                          + " from "
+                          + Times.instant(copy.getRetired().getRetiredAt())
+                              .truncatedTo(ChronoUnit.SECONDS));
+      throw new FailureException(
+          "%s has %d old copies: name one of them by its id: %s"
+              .formatted(asked, copies.size(), each.collect(Collectors.joining(", "))));
+    }
+    return copies.getFirst();
+  }
+}

@@ -1,0 +1,184 @@
+package dev.skein.api.endpoint.dashboard;
+
+import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
+import static dev.skein.api.operation.Operation.operation;
+
+import com.google.protobuf.Message;
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.endpoint.image.PlaceholderImage;
+import dev.skein.api.endpoint.image.RegistryEndpoints;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.http.ErrorResponses;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.model.ImageName;
+import dev.skein.model.Mode;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.ChangeResult;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeChange;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.ServiceChange;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.UpdateNodeRequest;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import java.util.List;
+
+/// Changes single settings of a service or a node: reads its spec, edits it and writes it back.
+public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints registry) {
+  private static final int ATTEMPTS_MAX = 20;
+
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation("POST /skein/v1/services/{id}/change", "service.change", DEPLOY)
+            .takes(ServiceChange.class)
+            .answers(ChangeResult.class, this::changeService),
+        operation("POST /skein/v1/nodes/{id}/change", "node.change", ADMIN)
+            .takes(NodeChange.class)
+            .answers(ChangeResult.class, request -> inSequence(request, this::changeNode)));
+  }
+
+  private ChangeResult changeService(ApiRequest<ServiceChange> request) throws Exception {
+    var change = request.body();
+    var edits = change.hasReplicas() || change.hasImage() || change.getRestart();
+    if (edits == change.getRollBack()) {
+      throw badRequest("give either RollBack, or some of Replicas, Image and Restart");
+    }
+    if (edits) {
+      return inSequence(request, this::update);
+    }
+    try {
+      return update(request);
+    } catch (StatusException e) {
+      if (e.getStatus().getCode() != Status.Code.ABORTED) {
+        throw e;
+      }
+      // Another attempt would undo an update that the user has not seen.
+      throw new ApiException(
+          409, "the service was updated by somebody else just now, and nothing was done");
+    }
+  }
+
+  private ChangeResult update(ApiRequest<ServiceChange> request)
+      throws StatusException, InterruptedException {
+    var change = request.body();
+    var service =
+        control
+            .get(ObjectKind.OBJECT_KIND_SERVICE, request.parameter("id"))
+            .getObject()
+            .getService();
+    var result = ChangeResult.newBuilder();
+    var spec = service.getSpec().toBuilder();
+    if (change.hasReplicas()) {
+      scale(spec, change.getReplicas());
+    }
+    if (change.hasImage()) {
+      setImage(spec.getTaskTemplateBuilder(), change.getImage(), request, result);
+    }
+    if (change.getRestart()) {
+      spec.getTaskTemplateBuilder().setForceUpdate(spec.getTaskTemplate().getForceUpdate() + 1);
+    }
+    var update =
+        UpdateServiceRequest.newBuilder()
+            .setRef(service.getId())
+            .setVersion(service.getVersion())
+            .setSpec(PlaceholderImage.normalized(spec.build()))
+            .setRollback(change.getRollBack())
+            .setRegistryAuth(RegistryEndpoints.auth(request));
+    var updated = control.call().updateService(update.build());
+    request.answerAt(updated.getVersion().getIndex());
+    return result.addAllWarnings(updated.getWarningsList()).build();
+  }
+
+  private static void scale(ServiceSpec.Builder spec, long replicas) {
+    switch (Mode.of(spec.build())) {
+      case REPLICATED -> spec.getModeBuilder().getReplicatedBuilder().setReplicas(replicas);
+      case REPLICATED_JOB ->
+          spec.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(replicas);
+      case GLOBAL, GLOBAL_JOB ->
+          throw badRequest(
+              spec.getName() + ": scale can only be used with replicated or replicated-job mode");
+    }
+  }
+
+  /// Pins the image to its digest. If the registry does not give the digest, warns and leaves the
+  /// tag.
+  private void setImage(
+      TaskSpec.Builder task, String image, ApiRequest<?> request, ChangeResult.Builder result)
+      throws InterruptedException {
+    task.getContainerSpecBuilder().setImage(image);
+    // Admission says what is wrong with a name.
+    if (!RuntimeKind.of(task.build()).hasImage() || !ImageName.isValid(image)) {
+      return;
+    }
+    if (task.hasPlacement()) {
+      task.getPlacementBuilder().clearPlatforms();
+    }
+    try {
+      var found = registry.resolve(image, RegistryEndpoints.auth(request));
+      task.getContainerSpecBuilder()
+          .setImage(ImageName.parse(image).withDigest(found.getDigest()).familiar());
+      task.getPlacementBuilder().addAllPlatforms(found.getPlatformsList());
+    } catch (StatusException e) {
+      result.addWarnings(
+          "the digest of %s could not be looked up, so nodes may run different versions of it: %s"
+              .formatted(image, ErrorResponses.message(e.getStatus())));
+    }
+  }
+
+  private ChangeResult changeNode(ApiRequest<NodeChange> request) throws StatusException {
+    var change = request.body();
+    if (change.equals(NodeChange.getDefaultInstance())) {
+      throw badRequest("give some of Availability, Role, AddLabels and RemoveLabels");
+    }
+    var node =
+        control.get(ObjectKind.OBJECT_KIND_NODE, request.parameter("id")).getObject().getNode();
+    var spec = node.getSpec().toBuilder();
+    if (change.getAvailabilityValue() != 0) {
+      spec.setAvailabilityValue(change.getAvailabilityValue());
+    }
+    if (change.getMoveVolumes()) {
+      if (spec.getAvailability() != NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+        throw badRequest("MoveVolumes is for a drain: set Availability to drain");
+      }
+      spec.setMoveVolumes(true);
+    }
+    if (change.getRoleValue() != 0) {
+      spec.setRoleValue(change.getRoleValue());
+    }
+    for (var key : change.getRemoveLabelsList()) {
+      if (!node.getSpec().containsLabels(key)) {
+        throw badRequest("key " + key + " doesn't exist in node's labels");
+      }
+      spec.removeLabels(key);
+    }
+    spec.putAllLabels(change.getAddLabelsMap());
+    var update =
+        UpdateNodeRequest.newBuilder()
+            .setRef(node.getId())
+            .setVersion(node.getVersion())
+            .setSpec(spec);
+    var updated = control.call().updateNode(update.build());
+    request.answerAt(updated.getVersion().getIndex());
+    return ChangeResult.newBuilder().addAllWarnings(updated.getWarningsList()).build();
+  }
+
+  /// Retries if somebody else has changed the object between reading and writing.
+  private static <Q extends Message> ChangeResult inSequence(
+      ApiRequest<Q> request, Operation.Handler<Q, ChangeResult> change) throws Exception {
+    for (var attempt = 1; ; attempt++) {
+      try {
+        return change.handle(request);
+      } catch (StatusException e) {
+        if (e.getStatus().getCode() != Status.Code.ABORTED || attempt == ATTEMPTS_MAX) {
+          throw e;
+        }
+      }
+    }
+  }
+}

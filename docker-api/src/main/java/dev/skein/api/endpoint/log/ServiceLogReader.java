@@ -1,0 +1,87 @@
+package dev.skein.api.endpoint.log;
+
+import dev.skein.api.backend.ControlClient;
+import dev.skein.model.LogPositions;
+import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogsRequest;
+import dev.skein.proto.v1.LogsResponse;
+import io.grpc.StatusException;
+import io.grpc.stub.BlockingClientCall;
+import org.jspecify.annotations.Nullable;
+
+/// Reads the logs of a service or a task. A follower continues with the next leader, each line
+/// once. Owned by one thread.
+final class ServiceLogReader {
+  private final ControlClient control;
+  private final LogPositions positions = new LogPositions();
+  private LogsRequest request;
+  private @Nullable BlockingClientCall<?, LogsResponse> call;
+  private LogLine last = LogLine.getDefaultInstance();
+  private boolean interrupted;
+
+  ServiceLogReader(ControlClient control, LogsRequest request) {
+    this.control = control;
+    this.request = request;
+  }
+
+  /// Waits for the next part, or returns null at the end. A follower also waits while there is no
+  /// leader.
+  @Nullable LogsResponse read() throws StatusException, InterruptedException {
+    while (true) {
+      try {
+        if (call == null) {
+          call = control.stream().logs(request);
+        }
+        var part = call.read();
+        if (part != null) {
+          note(part);
+        }
+        return part;
+      } catch (StatusException e) {
+        call = null;
+        if (!request.getOptions().getFollow()
+            || !positions.isComplete()
+            || !control.awaitRetry(e.getStatus())) {
+          throw e;
+        }
+        if (!interrupted) {
+          return interruption();
+        }
+      }
+    }
+  }
+
+  /// Whether the last part told of an interruption.
+  boolean isInterrupted() {
+    return interrupted;
+  }
+
+  private void note(LogsResponse part) {
+    interrupted = false;
+    part.getStartsList().forEach(positions::add);
+    for (var line : part.getLinesList()) {
+      positions.add(line);
+      last = line;
+    }
+  }
+
+  private LogsResponse interruption() {
+    interrupted = true;
+    var resumed = request.toBuilder();
+    // A task without a position has begun meanwhile, so all its lines are new.
+    resumed
+        .getOptionsBuilder()
+        .setTail(-1)
+        .clearPositions()
+        .addAllPositions(positions.of(_ -> true));
+    request = resumed.build();
+    var told =
+        LogsResponse.newBuilder().setNotice("the leader has gone; the logs continue with the next");
+    if (last.getPartial()) {
+      // Another task's line may come before the rest of this line.
+      last = last.toBuilder().clearLine().setPartial(false).build();
+      told.addLines(last);
+    }
+    return told.build();
+  }
+}

@@ -1,0 +1,94 @@
+package dev.skein.manager.capacity.rearrange;
+
+import dev.skein.manager.vm.plan.MigrationRules;
+import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.plan.MoveTargets;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Move;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ClusterState;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Decides whether a replica may take its volumes along in a plan that moves one replica at a time.
+/// A VM that can migrate always may, and goes only to compatible nodes. Lives for one plan.
+public final class VolumeBoundReplicas {
+  private static final VolumeJobType MOVE = VolumeJobType.VOLUME_JOB_TYPE_MOVE;
+
+  private final ClusterState state;
+  private final boolean isAllowed;
+  private final MoveTargets targets;
+  private final Map<String, Boolean> live = new HashMap<>();
+  private final Map<String, VolumeGroup> groups = new HashMap<>();
+
+  /// @param isAllowed whether the user has asked to move volumes
+  public VolumeBoundReplicas(ClusterState state, boolean isAllowed) {
+    this.state = state;
+    this.isAllowed = isAllowed;
+    this.targets = new MoveTargets(state);
+  }
+
+  private boolean isLive(Task task) {
+    return task.getStatus().hasVm()
+        && live.computeIfAbsent(task.getId(), _ -> MigrationRules.canMigrate(state, task));
+  }
+
+  /// Returns the task's volume group, or null if the task is not tied to its node.
+  private @Nullable VolumeGroup groupOf(Task task) {
+    var service = state.service(task.getServiceId());
+    return service == null || !VolumeLocator.binds(state, service)
+        ? null
+        : groups.computeIfAbsent(task.getId(), _ -> VolumeGroup.of(state, task));
+  }
+
+  /// Returns why the task's volumes keep it on its node, or null if they don't.
+  public @Nullable String obstacle(Task task) {
+    if (isLive(task)) {
+      return null;
+    }
+    var name = MovableTasks.name(state, task.getServiceId(), task.getSlot());
+    if (!isAllowed) {
+      var service = state.service(task.getServiceId());
+      return service != null && VolumeLocator.binds(state, service)
+          ? name + " has its volume data on this node"
+          : null;
+    }
+    var group = groupOf(task);
+    var node = state.node(task.getNodeId());
+    if (group == null || node == null) {
+      return null;
+    }
+    if (group.tasks().stream().filter(TaskStates::wantsToRun).count() > 1) {
+      return name + " shares its volumes with other replicas";
+    }
+    var lack = MoveTargets.lack(node, MOVE);
+    return lack == null
+        ? group.obstacle(VolumeGroup.Need.MOVE)
+        : "%s has its volume data on this node, and %s".formatted(name, lack);
+  }
+
+  /// Whether the node may take the volumes of a task that has no [#obstacle].
+  public boolean fits(Node node, Task task) {
+    var group = groupOf(task);
+    if (group == null) {
+      return !isLive(task) || MigrationRules.misfit(state, task, node) == null;
+    }
+    return targets.refusal(group, node, isLive(task) ? Migrations.TYPE : MOVE) == null;
+  }
+
+  /// Returns the task's move. The task's volumes count as the target node's from now on.
+  public Move move(Task task, String toNodeId) {
+    var move = MovableTasks.move(state, task, toNodeId);
+    var group = groupOf(task);
+    if (group == null) {
+      return move;
+    }
+    targets.reserve(group, toNodeId);
+    return move.toBuilder().addAllVolumes(group.volumes()).build();
+  }
+}

@@ -1,0 +1,66 @@
+package dev.skein.manager.image.session;
+
+import dev.skein.manager.session.feed.FeedOutput;
+import dev.skein.manager.session.feed.NodeFeed;
+import dev.skein.model.FeatureLevels;
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.HolderState;
+import dev.skein.proto.v1.HoldingsChanged;
+import dev.skein.proto.v1.Image;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
+import java.util.Objects;
+import java.util.TreeSet;
+
+/// Tells nodes when to ask for the images that they are to keep.
+public final class ImageFeed implements NodeFeed {
+  private final FeedOutput output;
+
+  public ImageFeed(FeedOutput output) {
+    this.output = output;
+  }
+
+  /// Notifies a node that holds images. An older release would not know the message.
+  @Override
+  public void assigned(String nodeId, int featureLevel, ClusterState state) {
+    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE
+        && StoredImages.holdings(state, nodeId).findAny().isPresent()) {
+      nudge(nodeId);
+    }
+  }
+
+  /// Notifies the nodes that have gained or lost an image, or are to copy one.
+  @Override
+  public void committed(Commit commit) {
+    var nodeIds = new TreeSet<String>();
+    for (var each : commit.changes()) {
+      var change = each.of(Kinds.IMAGE);
+      if (change != null) {
+        var before = Objects.requireNonNullElse(change.before(), Image.getDefaultInstance());
+        var after = Objects.requireNonNullElse(change.after(), Image.getDefaultInstance());
+        before.getHoldersList().stream()
+            .filter(holder -> StoredImages.holder(after, holder.getNodeId()).getNodeId().isEmpty())
+            .forEach(holder -> nodeIds.add(holder.getNodeId()));
+        after.getHoldersList().stream()
+            .filter(holder -> holder.getState() != HolderState.HOLDER_STATE_FAILED)
+            .filter(holder -> !before.getHoldersList().contains(holder))
+            .forEach(holder -> nodeIds.add(holder.getNodeId()));
+      }
+    }
+    for (var nodeId : nodeIds) {
+      var node = commit.after().node(nodeId);
+      if (node != null && FeatureLevels.level(node) >= Feature.FEATURE_MACHINES_VALUE) {
+        nudge(nodeId);
+      }
+    }
+  }
+
+  private void nudge(String nodeId) {
+    output.send(
+        nodeId,
+        DispatcherMessage.newBuilder().setHoldingsChanged(HoldingsChanged.getDefaultInstance()));
+  }
+}

@@ -1,0 +1,24 @@
+package dev.skein.manager.mutation;
+
+import dev.skein.proto.v1.Change;
+import java.util.List;
+
+/// An accepted mutation.
+///
+/// @param id id of the changed object
+/// @param changes changes to propose; empty if there is nothing to do
+/// @param warnings for the user
+public record AdmissionResult(String id, List<Change> changes, List<String> warnings) {
+  public AdmissionResult {
+    changes = List.copyOf(changes);
+    warnings = List.copyOf(warnings);
+  }
+
+  public static AdmissionResult of(String id, Change change) {
+    return new AdmissionResult(id, List.of(change), List.of());
+  }
+
+  public AdmissionResult with(List<String> warnings) {
+    return new AdmissionResult(id, changes, warnings);
+  }
+}

@@ -1,0 +1,277 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.manager.volume.state.UnclaimedVolumes;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.ContainerSettings;
+import dev.skein.model.Defaults;
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.ImageName;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Networks;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Ports;
+import dev.skein.model.TaskImages;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Firmware;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.Placement;
+import dev.skein.proto.v1.Platform;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.VmSpec;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The requirements of one revision of a service on a node, parsed once for many nodes.
+///
+/// @param constraints constraints that must all hold; null when one of them can't hold anywhere
+/// @param sctp whether it publishes an SCTP port
+/// @param privileged whether it needs a node that allows privileged containers
+/// @param hardware of a virtual machine; null for other tasks
+/// @param spreadOver labels to spread over, for example `node.labels.zone`, outermost first
+/// @param maxReplicasPerNode 0 for no limit
+/// @param placement the placement as written, for explanations and for its strategy
+/// @param featureLevel the lowest level of a program that understands the whole revision
+/// @param task the revision's template, for its mounts
+public record NodeRequirements(
+    String runtime,
+    @Nullable List<Constraint> constraints,
+    List<Platform> platforms,
+    Resources reservations,
+    List<HostPort> hostPorts,
+    List<NetworkAttachmentConfig> networks,
+    boolean sctp,
+    boolean privileged,
+    @Nullable VmSpec hardware,
+    List<String> spreadOver,
+    long maxReplicasPerNode,
+    Placement placement,
+    int featureLevel,
+    TaskSpec task) {
+  /// Aliases of architectures, with the names used for comparisons.
+  private static final Map<String, String> ARCHITECTURES =
+      Map.of("amd64", "x86_64", "arm64", "aarch64");
+
+  public static NodeRequirements of(SpecRevision revision) {
+    return of(revision, FeatureLevels.needs(revision));
+  }
+
+  /// For placing tasks. An older program would ask a registry for an image of the cluster.
+  static NodeRequirements of(SpecRevision revision, ClusterState state) {
+    var isStored =
+        !state.objects(Kinds.IMAGE).isEmpty()
+            && TaskImages.of(revision.getTask()).stream()
+                .filter(ImageName::isValid)
+                .anyMatch(name -> StoredImages.find(state, ImageName.parse(name)) != null);
+    return of(
+        revision,
+        Math.max(FeatureLevels.needs(revision), isStored ? Feature.FEATURE_MACHINES_VALUE : 0));
+  }
+
+  private static NodeRequirements of(SpecRevision revision, int featureLevel) {
+    var task = revision.getTask();
+    var placement = task.getPlacement();
+    return new NodeRequirements(
+        Defaults.runtime(task),
+        constraints(placement.getConstraintsList()),
+        placement.getPlatformsList(),
+        Vms.reservations(task),
+        HostPort.of(revision.getEndpoint()),
+        task.getNetworksList(),
+        revision.getEndpoint().getPortsList().stream()
+            .anyMatch(port -> port.getProtocol() == Protocol.PROTOCOL_SCTP),
+        ContainerSettings.isPrivileged(task.getContainerSpec()),
+        Vms.isVm(task) ? Vms.hardware(task) : null,
+        placement.getPreferencesList().stream()
+            .map(preference -> preference.getSpread().getSpreadDescriptor())
+            .toList(),
+        placement.getMaxReplicas(),
+        placement,
+        Math.max(
+            featureLevel,
+            Vms.keepsRoot(task.getContainerSpec()) ? Feature.FEATURE_PROJECTS_VALUE : 0),
+        task);
+  }
+
+  /// What the task template of a service's present spec asks for.
+  public static NodeRequirements of(Service service) {
+    return of(SpecRevision.newBuilder().setTask(service.getSpec().getTaskTemplate()).build());
+  }
+
+  /// The nodes to which a service's replicas must return, by slot.
+  public Map<Integer, VolumeLocator.Home> homes(ClusterState state, String serviceId) {
+    var service = state.service(serviceId);
+    return service == null ? Map.of() : data(state, service).homes();
+  }
+
+  /// Where the data of a service's replicas is. The service need not exist.
+  public UnclaimedVolumes data(ClusterState state, Service service) {
+    return new UnclaimedVolumes(state, service, task, this::constraintsHold);
+  }
+
+  /// The named volumes that tie a replica to its node.
+  List<String> volumes() {
+    return VolumeLocator.volumesOf(task);
+  }
+
+  /// The first constraint that the node violates, as written; "" for none.
+  public String violated(Node node) {
+    for (var text : placement.getConstraintsList()) {
+      var constraint = constraints(List.of(text));
+      if (constraint == null || !constraint.getFirst().isSatisfiedBy(node)) {
+        return text;
+      }
+    }
+    return "";
+  }
+
+  private static @Nullable List<Constraint> constraints(List<String> texts) {
+    try {
+      return Constraint.parseAll(texts);
+    } catch (ConstraintException unreadable) {
+      // The constraint names something unknown, or another version admitted it. It must match no
+      // node rather than every node.
+      return null;
+    }
+  }
+
+  /// Why the node can't get such a task, whatever tasks it has now; null when it may get one.
+  public @Nullable NodeFilter refusalOf(Node node) {
+    if (!NodeStates.isReady(node) || node.getStatus().getShuttingDown()) {
+      return NodeFilter.NOT_READY;
+    }
+    var availability = node.getSpec().getAvailability();
+    if (availability == NodeAvailability.NODE_AVAILABILITY_PAUSE
+        || availability == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+      return NodeFilter.NOT_AVAILABLE;
+    }
+    if (!has(node, runtime)) {
+      return NodeFilter.RUNTIME;
+    }
+    if (FeatureLevels.level(node) < featureLevel) {
+      return NodeFilter.OUTDATED;
+    }
+    if (networkLack(node) != null) {
+      return NodeFilter.NETWORK;
+    }
+    if (sctp && Networks.lack(node.getDescription(), Ports.SCTP_CAPABILITY) != null) {
+      return NodeFilter.SCTP;
+    }
+    if (!constraintsHold(node)) {
+      return NodeFilter.CONSTRAINTS;
+    }
+    if (privileged && !has(node, runtime + ": " + ContainerSettings.PRIVILEGED)) {
+      return NodeFilter.PRIVILEGED;
+    }
+    if (hardwareLack(node) != null) {
+      return NodeFilter.HARDWARE;
+    }
+    return platformFits(node) ? null : NodeFilter.PLATFORM;
+  }
+
+  /// Why the node can't give a virtual machine its hardware; null if it can.
+  @Nullable String hardwareLack(Node node) {
+    if (hardware == null) {
+      return null;
+    }
+    var support = node.getDescription().getVm();
+    if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI && !support.getUefi()) {
+      return "it has no UEFI firmware: install the package ovmf there";
+    }
+    var type = hardware.getMachineType();
+    if (!type.isEmpty() && !support.getMachineTypesList().contains(type)) {
+      return "its QEMU lacks the machine type %s: \"skein node inspect\" lists its types"
+          .formatted(type);
+    }
+    var model = hardware.getCpuModel();
+    return model.isEmpty() || support.getCpuModelsList().contains(model)
+        ? null
+        : "it can't run the CPU model %s: \"skein node inspect\" lists its models".formatted(model);
+  }
+
+  /// Whether a task on the node has to leave it: the node is drained, or a constraint no longer
+  /// holds. A paused node keeps its tasks.
+  public boolean evicts(Node node) {
+    return isDrained(node) || !constraintsHold(node);
+  }
+
+  /// Whether all tasks have to leave the node: a user drains it, or its machine shuts down.
+  public static boolean isDrained(Node node) {
+    return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN
+        || node.getStatus().getShuttingDown();
+  }
+
+  private static boolean has(Node node, String name) {
+    // Without an iterator: this runs for each node and each waiting service.
+    var description = node.getDescription();
+    for (var i = 0; i < description.getCapabilitiesCount(); i++) {
+      var capability = description.getCapabilities(i);
+      if (capability.getName().equals(name)) {
+        return capability.getAvailable();
+      }
+    }
+    return false;
+  }
+
+  /// Why the node can't give a task its networks; null if it can.
+  @Nullable String networkLack(Node node) {
+    for (var network : networks) {
+      if (network.getTarget().equals(Networks.HOST)) {
+        continue;
+      }
+      var lack = Networks.lack(node.getDescription(), Networks.OVERLAY_CAPABILITY);
+      if (lack == null && network.getEncrypted()) {
+        lack = Networks.lack(node.getDescription(), Networks.ENCRYPTION_CAPABILITY);
+      }
+      if (lack != null) {
+        return lack;
+      }
+    }
+    return null;
+  }
+
+  /// Whether the node satisfies all placement constraints.
+  public boolean constraintsHold(Node node) {
+    if (constraints == null) {
+      return false;
+    }
+    for (var constraint : constraints) {
+      if (!constraint.isSatisfiedBy(node)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private boolean platformFits(Node node) {
+    if (platforms.isEmpty()) {
+      return true;
+    }
+    var actual = node.getDescription().getPlatform();
+    for (var platform : platforms) {
+      var osFits = platform.getOs().isEmpty() || platform.getOs().equalsIgnoreCase(actual.getOs());
+      var architectureFits =
+          platform.getArchitecture().isEmpty()
+              || architecture(platform).equals(architecture(actual));
+      if (osFits && architectureFits) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static String architecture(Platform platform) {
+    var name = LetterCase.lower(platform.getArchitecture());
+    return ARCHITECTURES.getOrDefault(name, name);
+  }
+}

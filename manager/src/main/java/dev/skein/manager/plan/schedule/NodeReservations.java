@@ -1,0 +1,186 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.model.Quantity;
+import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Resources;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The resources that a node's tasks use. Owned by its [ClusterOccupancy].
+final class NodeReservations {
+  /// How long a failure counts against a node, and how many it takes to count. SwarmKit's values.
+  static final Duration FAILURE_MEMORY = Duration.ofMinutes(5);
+
+  static final int FAILURES_MIN = 5;
+
+  /// Tasks of one revision of a service that a node may have before they run. More would not run
+  /// earlier, but each costs the leader its reports, and a node that starts thousands at once has
+  /// no time for anything else.
+  static final int STARTING_MAX = 100;
+
+  private static final int MEBIBYTE_BITS = 20;
+
+  private long nanoCpus;
+  private long memoryBytes;
+  private final GenericResourceUse genericUse = new GenericResourceUse();
+  private int taskCount;
+  private final Map<Group, Integer> starting = new HashMap<>();
+  private final Map<HostPort, Integer> hostPorts = new HashMap<>();
+  private final Map<Group, Map<String, Instant>> failures = new HashMap<>();
+
+  /// Tasks that may go to the same nodes: those of one revision of a service.
+  record Group(String serviceId, long specVersion) implements Comparable<Group> {
+    @Override
+    public int compareTo(Group other) {
+      var byService = serviceId.compareTo(other.serviceId);
+      return byService != 0 ? byService : Long.compare(specVersion, other.specVersion);
+    }
+  }
+
+  /// Reserves what a task needs or, with -1, gives it back.
+  ///
+  /// @param generic the generic resources that the task holds
+  void reserve(NodeRequirements requirements, List<GenericResource> generic, int sign) {
+    genericUse.account(generic, sign);
+    nanoCpus += sign * requirements.reservations().getNanoCpus();
+    memoryBytes += sign * requirements.reservations().getMemoryBytes();
+    for (var port : requirements.hostPorts()) {
+      add(hostPorts, port, sign);
+    }
+  }
+
+  /// Counts a task that is to run, for spreading.
+  void count(int sign) {
+    taskCount += sign;
+  }
+
+  /// Counts a task that was assigned and does not run yet.
+  void countStarting(Group group, int sign) {
+    add(starting, group, sign);
+  }
+
+  /// Whether the node has to start the group's tasks that it has before it gets more. A service's
+  /// next revision does not wait for a broken one.
+  boolean isStarting(Group group) {
+    return starting.getOrDefault(group, 0) >= STARTING_MAX;
+  }
+
+  void addFailure(Group group, String taskId, Instant at) {
+    failures.computeIfAbsent(group, g -> new HashMap<>(2)).put(taskId, at);
+  }
+
+  void removeFailure(Group group, String taskId) {
+    var ofGroup = failures.get(group);
+    if (ofGroup != null && ofGroup.remove(taskId) != null && ofGroup.isEmpty()) {
+      failures.remove(group);
+    }
+  }
+
+  static <K> void add(Map<K, Integer> counts, K key, int sign) {
+    counts.merge(key, sign, (a, b) -> a + b == 0 ? null : a + b);
+  }
+
+  int taskCount() {
+    return taskCount;
+  }
+
+  long nanoCpus() {
+    return nanoCpus;
+  }
+
+  long memoryBytes() {
+    return memoryBytes;
+  }
+
+  /// The recent failures that count against the node: 0 if fewer than [#FAILURES_MIN].
+  int failuresOf(Group group, Instant now) {
+    var ofGroup = failures.get(group);
+    if (ofGroup == null) {
+      return 0;
+    }
+    var since = now.minus(FAILURE_MEMORY);
+    var recent = 0;
+    for (var at : ofGroup.values()) {
+      if (at.isAfter(since)) {
+        recent++;
+      }
+    }
+    return recent < FAILURES_MIN ? 0 : recent;
+  }
+
+  /// The generic resources that one more such task gets.
+  List<GenericResource> claim(Node node, NodeRequirements requirements) {
+    return genericUse.claim(node.getDescription().getResources(), requirements.reservations());
+  }
+
+  /// The resource that is too scarce for one more task, in words, for example `0.5 of 4 CPUs are
+  /// free, it needs 1`.
+  String shortage(Node node, NodeRequirements requirements) {
+    var capacity = node.getDescription().getResources();
+    var wanted = requirements.reservations();
+    if (isFull(node)) {
+      return "it has %d tasks, as many as it can run".formatted(taskCount);
+    }
+    if (!fits(nanoCpus, wanted.getNanoCpus(), capacity.getNanoCpus())) {
+      return "%s of %s CPUs are free, it needs %s"
+          .formatted(
+              Quantity.cpus(capacity.getNanoCpus() - nanoCpus),
+              Quantity.cpus(capacity.getNanoCpus()),
+              Quantity.cpus(wanted.getNanoCpus()));
+    }
+    if (!fits(memoryBytes, wanted.getMemoryBytes(), capacity.getMemoryBytes())) {
+      return "%s of %s of memory are free, it needs %s"
+          .formatted(
+              mebibytes(capacity.getMemoryBytes() - memoryBytes),
+              mebibytes(capacity.getMemoryBytes()),
+              mebibytes(wanted.getMemoryBytes()));
+    }
+    return genericUse.shortage(capacity, wanted);
+  }
+
+  private static String mebibytes(long bytes) {
+    return (bytes >> MEBIBYTE_BITS) + " MiB";
+  }
+
+  /// Why the node has no room for one more task of the group; null when it has.
+  ///
+  /// @param copies the service's tasks on the node
+  @Nullable NodeFilter refusalOf(
+      Node node, Group group, NodeRequirements requirements, int copies) {
+    if (isFull(node)
+        || !hasRoom(node.getDescription().getResources(), requirements.reservations())) {
+      return NodeFilter.RESOURCES;
+    }
+    for (var port : requirements.hostPorts()) {
+      if (hostPorts.containsKey(port)) {
+        return NodeFilter.HOST_PORT;
+      }
+    }
+    var max = requirements.maxReplicasPerNode();
+    if (max > 0 && copies >= max) {
+      return NodeFilter.MAX_REPLICAS;
+    }
+    return isStarting(group) ? NodeFilter.STARTING : null;
+  }
+
+  /// Whether the node has as many tasks as its machine can run, whatever they reserve.
+  private boolean isFull(Node node) {
+    var max = node.getDescription().getMaxTasks();
+    return max > 0 && taskCount >= max;
+  }
+
+  private boolean hasRoom(Resources capacity, Resources wanted) {
+    return fits(nanoCpus, wanted.getNanoCpus(), capacity.getNanoCpus())
+        && fits(memoryBytes, wanted.getMemoryBytes(), capacity.getMemoryBytes())
+        && genericUse.shortOf(capacity, wanted) == null;
+  }
+
+  private static boolean fits(long used, long wanted, long capacity) {
+    return wanted == 0 || used + wanted <= capacity;
+  }
+}

@@ -1,0 +1,153 @@
+package dev.skein.manager.session.exec;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.Empty;
+import dev.skein.proto.v1.ExecInput;
+import dev.skein.proto.v1.ExecOutput;
+import dev.skein.proto.v1.ExecRun;
+import io.grpc.Status;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import org.jspecify.annotations.Nullable;
+
+/// One command between a client and a node. It holds at most one message in each direction: the
+/// node's next one is read when the client is ready, and input is answered when the node has taken
+/// it. Thread-safe; never blocks.
+final class ExecRelay {
+  static final Status NOT_RUNNING = Status.NOT_FOUND.withDescription("the command does not run");
+
+  private static final int FAILURE_CHARS_MAX = 1024;
+
+  /// How much input a node may claim to have taken while it still waits here, in messages.
+  private static final int UNREAD_MAX = 8;
+
+  private final ExecRun request;
+  private final String nodeId;
+  private final ServerCallStreamObserver<ExecOutput> client;
+  private final Runnable ended;
+  private @Nullable ServerCallStreamObserver<ExecInput> node;
+  private @Nullable StreamObserver<Empty> waitingInput;
+  private int unread;
+  private boolean reading;
+  private boolean over;
+
+  ExecRelay(
+      ExecRun request, String nodeId, ServerCallStreamObserver<ExecOutput> client, Runnable ended) {
+    this.request = request;
+    this.nodeId = nodeId;
+    this.client = client;
+    this.ended = ended;
+    client.setOnReadyHandler(this::readNext);
+    client.setOnCancelHandler(() -> end(Status.CANCELLED));
+  }
+
+  String nodeId() {
+    return nodeId;
+  }
+
+  boolean isOn(String someNodeId) {
+    return nodeId.equals(someNodeId);
+  }
+
+  /// Tells the node what to run; false if it is too late, or has called already.
+  synchronized boolean accept(ServerCallStreamObserver<ExecInput> call) {
+    if (over || node != null) {
+      return false;
+    }
+    node = call;
+    call.onNext(ExecInput.newBuilder().setRun(request).build());
+    readNext();
+    return true;
+  }
+
+  /// Gives up unless the node has called.
+  synchronized void expire() {
+    if (node == null) {
+      fail("the task's node does not answer; it may run an older version of Skein");
+    }
+  }
+
+  private synchronized void readNext() {
+    if (!over && !reading && node != null && client.isReady()) {
+      reading = true;
+      node.request(1);
+    }
+  }
+
+  synchronized void received(ExecOutput output) {
+    if (over) {
+      return;
+    }
+    reading = false;
+    switch (output.getOutputCase()) {
+      case STARTED, STDOUT, STDERR -> client.onNext(output);
+      case TAKEN -> answerInput();
+      case EXIT_CODE -> {
+        client.onNext(output);
+        end(Status.OK);
+      }
+      case FAILURE -> {
+        var text = output.getFailure();
+        fail(text.substring(0, Math.min(text.length(), FAILURE_CHARS_MAX)));
+      }
+      case INVITATION, OUTPUT_NOT_SET -> fail("the task's node sent an unknown message");
+    }
+    readNext();
+  }
+
+  synchronized void send(ExecInput input, StreamObserver<Empty> sender) {
+    if (over || node == null) {
+      sender.onError(NOT_RUNNING.asException());
+    } else if (input.hasStdin() && waitingInput == null) {
+      waitingInput = sender;
+      node.onNext(input);
+    } else if (input.hasSize() && node.isReady()) {
+      node.onNext(input);
+      answer(sender);
+    } else {
+      sender.onError(
+          Status.RESOURCE_EXHAUSTED
+              .withDescription("earlier input is still on its way")
+              .asException());
+    }
+  }
+
+  private void answerInput() {
+    unread = requireNonNull(node).isReady() ? 0 : unread + 1;
+    if (unread > UNREAD_MAX) {
+      fail("the task's node does not read its input");
+    } else if (waitingInput != null) {
+      answer(waitingInput);
+      waitingInput = null;
+    }
+  }
+
+  private static void answer(StreamObserver<Empty> sender) {
+    sender.onNext(Empty.getDefaultInstance());
+    sender.onCompleted();
+  }
+
+  void fail(String reason) {
+    end(Status.FAILED_PRECONDITION.withDescription(reason));
+  }
+
+  private synchronized void end(Status status) {
+    if (over) {
+      return;
+    }
+    over = true;
+    ended.run();
+    if (status.isOk()) {
+      client.onCompleted();
+    } else {
+      client.onError(status.asException());
+    }
+    if (waitingInput != null) {
+      waitingInput.onError(NOT_RUNNING.asException());
+    }
+    if (node != null) {
+      node.onCompleted();
+    }
+  }
+}

@@ -1,0 +1,181 @@
+package dev.skein.manager.stack;
+
+import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.service.query.Convergence;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ConvergenceRequest;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.SlotProgress;
+import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.StackServiceStatus;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// How a service stands for a deployment: its [Convergence], and the failures of its tasks.
+final class DependencyHealth {
+  /// Failures in one slot after which a deployment gives up.
+  private static final int FAILURES_MAX = 3;
+
+  /// A rollback is judged here, because only one of the deployment's own update is a failure.
+  private static final ConvergenceRequest REQUEST =
+      ConvergenceRequest.newBuilder().setRollback(true).build();
+
+  private final Service service;
+  private final ServiceConvergence convergence;
+
+  /// The tasks with the present spec; of a job, those of its present run.
+  private final List<Task> tasks;
+
+  DependencyHealth(ClusterState state, Service service, Instant now) {
+    this.service = service;
+    this.convergence = Convergence.of(state, service, REQUEST, now);
+    var revisions = new RequirementsCache(service);
+    this.tasks =
+        state.tasksOfService(service.getId()).stream()
+            .filter(task -> JobRuns.isPresent(service, task))
+            .filter(task -> revisions.isUpToDate(task, state.node(task.getNodeId())))
+            .toList();
+  }
+
+  /// Counts no repeated failures: see [#failingTask].
+  StackServiceState state() {
+    return switch (convergence.getState()) {
+      case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE ->
+          StackServiceState.STACK_SERVICE_STATE_DONE;
+      case CONVERGENCE_STATE_VERIFYING ->
+          convergence.getRollingBack()
+              ? StackServiceState.STACK_SERVICE_STATE_STARTING
+              : StackServiceState.STACK_SERVICE_STATE_VERIFYING;
+      case CONVERGENCE_STATE_FAILED -> StackServiceState.STACK_SERVICE_STATE_FAILED;
+      case CONVERGENCE_STATE_PROGRESSING, CONVERGENCE_STATE_UNSPECIFIED, UNRECOGNIZED ->
+          StackServiceState.STACK_SERVICE_STATE_STARTING;
+    };
+  }
+
+  StackServiceStatus.Builder status() {
+    var problems = convergence.getSlotsList().stream().map(SlotProgress::getProblem);
+    return StackServiceStatus.newBuilder()
+        .setName(service.getSpec().getName())
+        .setState(state())
+        .setAchievedTasks(convergence.getAchievedTasks())
+        .setWantedTasks(convergence.getWantedTasks())
+        .setMessage(
+            Stream.concat(Stream.of(message()), problems)
+                .filter(text -> !text.isEmpty())
+                .findFirst()
+                .orElse(""));
+  }
+
+  /// The convergence explains at length why no task runs, which is no news once the work is done.
+  private String message() {
+    if (state() != StackServiceState.STACK_SERVICE_STATE_DONE || service.getStopped()) {
+      return convergence.getMessage();
+    }
+    if (JobRuns.isJob(service)) {
+      var isSkipped = service.getJobStatus().getWaiting() && !JobRuns.isScheduled(service);
+      return isSkipped ? "job is not run again" : convergence.getMessage();
+    }
+    var isOver = convergence.getWantedTasks() > 0 && convergence.getAchievedTasks() == 0;
+    return isOver && tasks.stream().anyMatch(JobRuns::isComplete)
+        ? "exited with code 0"
+        : convergence.getMessage();
+  }
+
+  /// What is left of the monitoring period.
+  Duration stableIn() {
+    return Times.duration(convergence.getStableIn());
+  }
+
+  /// Whether each slot has started a task, which may not be healthy, or may have ended since.
+  boolean hasStarted() {
+    var started =
+        tasks.stream().filter(DependencyHealth::hasStarted).map(Slot::of).distinct().count();
+    return started > 0 && started >= (JobRuns.isJob(service) ? 1 : convergence.getWantedTasks());
+  }
+
+  private static boolean hasStarted(Task task) {
+    return switch (task.getStatus().getState()) {
+      case TASK_STATE_STARTING, TASK_STATE_RUNNING, TASK_STATE_COMPLETE, TASK_STATE_FAILED -> true;
+      default -> false;
+    };
+  }
+
+  /// Whether all its work is done, and no task is left to run.
+  boolean hasCompleted() {
+    return state() == StackServiceState.STACK_SERVICE_STATE_DONE
+        && (JobRuns.isJob(service) || tasks.stream().noneMatch(TaskStates::isLive));
+  }
+
+  /// Whether the service has gone back from the spec that a deployment gave it.
+  boolean wasRolledBack() {
+    return service.getSpecVersion() > service.getDeployment().getSpecVersion()
+        && (UpdateStates.isRollingBack(service)
+            || service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED);
+  }
+
+  /// Whether a slot keeps a task that has failed.
+  boolean hasGivenUp() {
+    return tasks.stream()
+        .anyMatch(task -> TaskStates.wantsToRun(task) && TaskStates.hasFailed(task));
+  }
+
+  /// The most restarts that a slot has had.
+  int restarts() {
+    return tasks.stream().filter(TaskStates::isLive).mapToInt(Task::getRestarts).max().orElse(0);
+  }
+
+  /// When the last of its tasks began to run.
+  Instant upSince() {
+    return tasks.stream()
+        .map(task -> Times.instant(task.getRunningSince()))
+        .max(Comparator.naturalOrder())
+        .orElse(Instant.EPOCH);
+  }
+
+  /// The newest successor of tasks that have ended too often since the deployment took the service
+  /// up; null if there is none, or if it runs. It was created when the last of them ended.
+  @Nullable Task failingTask() {
+    var limit = service.getDeployment().getRestarts() + FAILURES_MAX;
+    return tasks.stream()
+        .filter(task -> TaskStates.isLive(task) && task.getRestarts() >= limit)
+        .filter(task -> !TaskStates.isRunning(task))
+        .max(Comparator.comparing(Task::getCreatedAt, Times::compare))
+        .orElse(null);
+  }
+
+  /// The last task of the deployed spec that has ended by itself, preferably in a failure.
+  @Nullable Task endedTask(ClusterState state) {
+    var candidates =
+        wasRolledBack()
+            ? state.tasksOfService(service.getId()).stream()
+                .filter(task -> task.getSpecVersion() == service.getDeployment().getSpecVersion())
+            : tasks.stream();
+    return candidates
+        .filter(task -> TaskStates.hasFailed(task) || JobRuns.isComplete(task))
+        .max(
+            Comparator.comparing(TaskStates::hasFailed)
+                .thenComparing(Task::getCreatedAt, Times::compare))
+        .orElse(null);
+  }
+
+  /// A task that has started but does not pass its health check.
+  @Nullable Task unhealthyTask() {
+    return tasks.stream()
+        .filter(task -> task.getStatus().getState() == TaskState.TASK_STATE_STARTING)
+        .findFirst()
+        .orElse(null);
+  }
+}

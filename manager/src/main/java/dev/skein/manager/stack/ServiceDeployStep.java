@@ -1,0 +1,294 @@
+package dev.skein.manager.stack;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.route.admission.RouteLabels;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.RelativeBindMounts;
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.TaskChangeRules;
+import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.vm.admission.VmImageRules;
+import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.model.Defaults;
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.FileReference;
+import dev.skein.model.ImageName;
+import dev.skein.model.Mode;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.DeploymentMark;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// What the latest revision of a stack has to do to one service. The service's [DeploymentMark]
+/// records that it was done, in the same change.
+final class ServiceDeployStep {
+  enum Action {
+    /// The service is as it should be, and healthy.
+    NONE,
+    /// It has the right spec, but is not healthy yet.
+    WATCH,
+    CREATE,
+    UPDATE,
+    /// An update can change neither the mode nor the runtime.
+    RECREATE
+  }
+
+  private final Stack stack;
+  private final StackRevision revision;
+  private final @Nullable Service running;
+  private final ServiceSpec present;
+  private final RegistryAuth auth;
+  private final List<FieldChange> fields = new ArrayList<>();
+  private final List<String> keptBinds = new ArrayList<>();
+  private final Action action;
+  private ServiceSpec spec;
+  private int restarts;
+
+  /// @param replaced whether the deployment has replaced the tasks of the service with this name
+  ServiceDeployStep(
+      ClusterState state,
+      Stack stack,
+      StackService wanted,
+      Predicate<String> replaced,
+      Instant now) {
+    this.stack = stack;
+    this.revision = Stacks.latest(stack);
+    this.spec = DefinitionMapper.withExternalFiles(state, wanted.getSpec());
+    this.running = state.serviceByName(spec.getName());
+    this.auth = stack.getRegistryAuthsOrDefault(registry(spec), RegistryAuth.getDefaultInstance());
+    this.present =
+        running == null
+            ? ServiceSpec.getDefaultInstance()
+            : DefinitionMapper.withNetworkNames(state, running.getSpec());
+    spec = VmImageRules.filled(state, present, BackupRepositories.filled(state, present, spec));
+    var level = FeatureLevels.level(state.cluster());
+    if (running == null) {
+      spec = RouteLabels.expected(level, present, spec);
+      action = Action.CREATE;
+      return;
+    }
+    if (Mode.of(present) != Mode.of(spec)
+        || RuntimeKind.of(present.getTaskTemplate()) != RuntimeKind.of(spec.getTaskTemplate())) {
+      fields.addAll(SpecDiff.between(present, spec));
+      action = Action.RECREATE;
+      return;
+    }
+    spec = keeping(present, RelativeBindMounts.kept(present, spec, false, keptBinds));
+    spec = RouteLabels.expected(level, present, spec);
+    var health = new DependencyHealth(state, running, now);
+    var follows =
+        wanted.getDependsOnList().stream()
+            .anyMatch(each -> each.getRestart() && replaced.test(each.getService()));
+    if (!replacesTasks()
+        && ((follows && !JobRuns.isScheduled(running) && !skipsRun())
+            || (hasEnded(health, running) && !hasCompletedBefore()))) {
+      var forced = spec.toBuilder();
+      forced.getTaskTemplateBuilder().setForceUpdate(spec.getTaskTemplate().getForceUpdate() + 1);
+      spec = forced.build();
+    }
+    restarts = replacesTasks() ? 0 : health.restarts();
+    fields.addAll(SpecDiff.between(present, spec));
+    if (running.getStopped()) {
+      fields.add(SpecDiff.change("Stopped", "true", "false"));
+    }
+    var login = running.getRegistryAuthsMap().get(registry(spec));
+    if (auth.getSerializedSize() > 0 && !auth.equals(login)) {
+      fields.add(
+          SpecDiff.change("RegistryAuth", login == null ? null : "(a login)", "(a new login)"));
+    }
+    action =
+        !fields.isEmpty() || UpdateStates.isPaused(running)
+            ? Action.UPDATE
+            : isHealthy(health) ? Action.NONE : Action.WATCH;
+  }
+
+  static String registry(ServiceSpec spec) {
+    var image = spec.getTaskTemplate().getContainerSpec().getImage();
+    return ImageName.isValid(image) ? ImageName.parse(image).host() : "";
+  }
+
+  /// The wanted spec with the counts that are the cluster's own, and in the present spelling
+  /// wherever that means the same.
+  private static ServiceSpec keeping(ServiceSpec present, ServiceSpec wanted) {
+    var spec = wanted.toBuilder();
+    spec.getTaskTemplateBuilder().setForceUpdate(present.getTaskTemplate().getForceUpdate());
+    if (wanted.hasAutoscale() && Defaults.isReplicated(wanted)) {
+      spec.getModeBuilder().getReplicatedBuilder().setReplicas(Defaults.replicas(present));
+    }
+    var paths = SpecDiff.between(present, spec.build()).stream().map(FieldChange::getPath).toList();
+    if (paths.stream().noneMatch(path -> path.startsWith("TaskTemplate.ContainerSpec."))) {
+      spec.getTaskTemplateBuilder().setContainerSpec(present.getTaskTemplate().getContainerSpec());
+    }
+    if (paths.stream().noneMatch(path -> path.startsWith("TaskTemplate."))) {
+      spec.setTaskTemplate(present.getTaskTemplate());
+    }
+    if (paths.stream().noneMatch(path -> path.startsWith("EndpointSpec."))) {
+      spec.setEndpointSpec(present.getEndpointSpec());
+    }
+    return spec.build();
+  }
+
+  /// Whether tasks have failed and nothing replaces them.
+  private static boolean hasEnded(DependencyHealth health, Service service) {
+    return health.state() == StackServiceState.STACK_SERVICE_STATE_FAILED
+        && (!UpdateStates.isPaused(service) || health.hasGivenUp());
+  }
+
+  /// Tasks that run need no monitoring, unless the deployment before has not seen them through.
+  private boolean isHealthy(DependencyHealth health) {
+    var count = stack.getRevisionsCount();
+    var trusted =
+        count < 2
+            || stack.getRevisions(count - 2).getState()
+                == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+    return health.state() == StackServiceState.STACK_SERVICE_STATE_DONE
+        || (trusted && health.state() == StackServiceState.STACK_SERVICE_STATE_VERIFYING);
+  }
+
+  Action action() {
+    return action;
+  }
+
+  /// Names its networks by their names.
+  ServiceSpec spec() {
+    return spec;
+  }
+
+  @Nullable Service running() {
+    return running;
+  }
+
+  List<FieldChange> fields() {
+    return fields;
+  }
+
+  /// A warning for each bind that stays in the place of a shipped mount.
+  List<String> keptBinds() {
+    return keptBinds;
+  }
+
+  /// Whether all tasks are new after the step.
+  boolean replacesTasks() {
+    return !skipsRun()
+        && !TaskChangeRules.isSame(
+            TaskChangeRules.revision(present), TaskChangeRules.revision(spec));
+  }
+
+  /// A job or a service that has completed for the restored revision gets its spec back, and does
+  /// not run.
+  boolean skipsRun() {
+    return hasCompletedBefore()
+        || (revision.getKeepsJobs() && Mode.of(spec).isJob() && !spec.hasSchedule());
+  }
+
+  private boolean hasCompletedBefore() {
+    return revision.getRestores() > 0 && revision.getCompletedList().contains(spec.getName());
+  }
+
+  /// Takes the step, unless it is [Action#RECREATE].
+  ///
+  /// @param id for a new service
+  /// @return warnings for the user
+  List<String> apply(TrialState trial, String id) throws Rejection {
+    var stored = trial.state().serviceByName(spec.getName());
+    if (stored != null) {
+      ResourceSteps.requireOwn(Kinds.SERVICE, stored, stack.getSpec().getName());
+    }
+    if (stored != null && action == Action.WATCH) {
+      trial.update(Kinds.SERVICE, marked(stored.toBuilder()));
+      return List.of();
+    }
+    requireExternals(trial.state(), spec);
+    var admitted =
+        trial.check(
+            stored == null
+                ? new Mutation.CreateService(
+                    CreateServiceRequest.newBuilder().setSpec(spec).setRegistryAuth(auth).build(),
+                    id,
+                    trial.now())
+                : new Mutation.UpdateService(
+                    UpdateServiceRequest.newBuilder()
+                        .setRef(stored.getId())
+                        .setSpec(spec)
+                        .setRegistryAuth(auth)
+                        .build(),
+                    trial.now()));
+    var change = admitted.changes().getFirst();
+    var service =
+        (stored == null ? change.getCreate() : change.getUpdate()).getService().toBuilder();
+    var isForced =
+        stored != null
+            && stored.getSpec().getTaskTemplate().getForceUpdate()
+                != spec.getTaskTemplate().getForceUpdate();
+    var beginsRun = stored == null || stored.getSpecVersion() != service.getSpecVersion();
+    if (hasCompletedBefore() && beginsRun) {
+      service.setCompletedVersion(service.getSpecVersion()).clearUpdateStatus();
+    } else if (skipsRun() && beginsRun && !isForced) {
+      service.getJobStatusBuilder().setWaiting(true);
+    }
+    StopStartSteps.resume(service, trial.now());
+    if (revision.getRestores() > 0) {
+      // A rollback does not hold at canaries.
+      service.setPromotedVersion(service.getSpecVersion());
+    }
+    var marked = marked(service);
+    trial.apply(List.of(stored == null ? ChangeSets.create(marked) : ChangeSets.update(marked)));
+    return admitted.warnings();
+  }
+
+  static void requireExternals(ClusterState state, ServiceSpec spec) throws Rejection {
+    for (var file : FileReference.of(spec.getTaskTemplate())) {
+      if (file.id().isEmpty()) {
+        throw invalid(
+            "the external %s does not exist: create it with \"skein %s create\"",
+            file, Kinds.of(file));
+      }
+    }
+    for (var network : spec.getTaskTemplate().getNetworksList()) {
+      if (NetworkCatalog.matching(state, network.getTarget()).isEmpty()) {
+        throw invalid(
+            "network %s does not exist: if it is external, create it with \"skein network create\"",
+            network.getTarget());
+      }
+    }
+  }
+
+  private Service marked(Service.Builder service) {
+    return service
+        .setDeployment(
+            DeploymentMark.newBuilder()
+                .setStackId(stack.getId())
+                .setRevision(revision.getNumber())
+                .setSpecVersion(service.getSpecVersion())
+                .setReplaced(replacesTasks())
+                .setRestarts(restarts))
+        .build();
+  }
+
+  /// Whether the latest revision has taken its step for this service.
+  static boolean isTaken(Stack stack, Service service) {
+    return service.getDeployment().getStackId().equals(stack.getId())
+        && service.getDeployment().getRevision() == Stacks.latest(stack).getNumber();
+  }
+}

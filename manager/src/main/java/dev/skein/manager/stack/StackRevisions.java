@@ -1,0 +1,185 @@
+package dev.skein.manager.stack;
+
+import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.StackServiceStatus;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Begins and ends the revisions of a stack. Pure.
+final class StackRevisions {
+  static final int REVISIONS_KEPT = 10;
+  static final Duration TIMEOUT = Duration.ofMinutes(10);
+
+  /// Keep the stack's object small, whatever tasks report.
+  private static final int MESSAGE_CHARACTERS = 1_000;
+
+  private static final int SERVICE_MESSAGES = 20;
+
+  private StackRevisions() {}
+
+  /// The stack with one more revision, which supersedes a running deployment.
+  static Stack begun(Stack stack, StackRevision.Builder next, Instant now) {
+    var revisions = new ArrayList<StackRevision>();
+    for (var revision : stack.getRevisionsList()) {
+      // Only a deployment needs the removals and rights, and only those who wait for it the
+      // services.
+      var kept = revision.toBuilder().clearRemovals().clearDeployer();
+      if (revision.getNumber() != Stacks.latest(stack).getNumber()) {
+        kept.clearServices();
+      }
+      if (revision.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYING) {
+        kept.setState(DeploymentState.DEPLOYMENT_STATE_SUPERSEDED);
+      }
+      revisions.add(kept.build());
+    }
+    var good = lastGood(revisions);
+    revisions.add(
+        next.setNumber(revisions.isEmpty() ? 1 : revisions.getLast().getNumber() + 1)
+            .setCreatedAt(Times.timestamp(now))
+            .build());
+    var oldest = next.getNumber() - REVISIONS_KEPT;
+    revisions.removeIf(revision -> revision.getNumber() <= oldest && !revision.equals(good));
+    return stack.toBuilder().clearRevisions().addAllRevisions(revisions).build();
+  }
+
+  /// Notes in a successful latest revision which services have completed with its specs.
+  static Stack withCompleted(ClusterState state, Stack stack) {
+    if (stack.getRevisionsCount() == 0
+        || Stacks.latest(stack).getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYED
+        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+      return stack;
+    }
+    var names = new TreeSet<>(Stacks.latest(stack).getCompletedList());
+    for (var service : Stacks.members(state, Kinds.SERVICE, stack.getSpec().getName()).values()) {
+      var tasks =
+          state.tasksOfService(service.getId()).stream().filter(TaskStates::wantsToRun).toList();
+      if (!JobRuns.isJob(service)
+          && service.getSpecVersion() == service.getDeployment().getSpecVersion()
+          && !tasks.isEmpty()
+          && tasks.stream().allMatch(task -> ServiceStates.hasCompleted(service, task))) {
+        names.add(service.getSpec().getName());
+      }
+    }
+    return withLatest(
+        stack, Stacks.latest(stack).toBuilder().clearCompleted().addAllCompleted(names));
+  }
+
+  /// The last successful revision before the latest one.
+  static @Nullable StackRevision earlierGood(Stack stack) {
+    return lastGood(stack.getRevisionsList().subList(0, stack.getRevisionsCount() - 1));
+  }
+
+  private static @Nullable StackRevision lastGood(List<StackRevision> revisions) {
+    return revisions.reversed().stream()
+        .filter(each -> each.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED)
+        .findFirst()
+        .orElse(null);
+  }
+
+  /// A revision that restores `target`, and removes the services that later ones have added.
+  static StackRevision.Builder restoring(ClusterState state, Stack stack, StackRevision target) {
+    var added = new TreeSet<String>();
+    for (var later : stack.getRevisionsList()) {
+      if (later.getNumber() > target.getNumber()) {
+        Stacks.deployed(Stacks.definition(state, later), later)
+            .forEach(service -> added.add(service.getSpec().getName()));
+      }
+    }
+    Stacks.definition(state, target)
+        .getServicesList()
+        .forEach(service -> added.remove(service.getSpec().getName()));
+    added.retainAll(Stacks.members(state, Kinds.SERVICE, stack.getSpec().getName()).keySet());
+    var timeout = Times.duration(target.getTimeout());
+    return StackRevision.newBuilder()
+        .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING)
+        .setDefinitionId(target.getDefinitionId())
+        .setRestores(target.getNumber())
+        .setMessage("rollback to revision " + target.getNumber())
+        .setTimeout(Times.proto(timeout.compareTo(TIMEOUT) > 0 ? timeout : TIMEOUT))
+        .addAllRemovals(added)
+        .addAllCompleted(target.getCompletedList())
+        .setPrune(true)
+        .setKeepsJobs(target.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED);
+  }
+
+  /// Removes the stack with its history.
+  static List<Change> removal(Stack stack) {
+    return Stream.concat(
+            Stream.of(ChangeSets.remove(Kinds.STACK, stack.getId(), stack.getVersion())),
+            stack.getRevisionsList().stream()
+                .map(StackRevision::getDefinitionId)
+                .distinct()
+                .map(id -> ChangeSets.remove(Kinds.STACK_DEFINITION, id)))
+        .toList();
+  }
+
+  static Stack withLatest(Stack stack, StackRevision.Builder revision) {
+    return stack.toBuilder().setRevisions(stack.getRevisionsCount() - 1, revision).build();
+  }
+
+  static Stack deployed(Stack stack, List<StackServiceStatus> services) {
+    return withLatest(
+        stack, ended(stack, services).setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED));
+  }
+
+  /// The stack after its deployment has failed, with the rollback if that was asked for.
+  static Stack failed(
+      ClusterState state,
+      Stack stack,
+      DeploymentTracker.Failure failure,
+      List<StackServiceStatus> services,
+      Instant now) {
+    var revision =
+        ended(stack, services)
+            .setState(DeploymentState.DEPLOYMENT_STATE_FAILED)
+            .setMessage(SpecDiff.shortened(failure.message(), MESSAGE_CHARACTERS))
+            .setFailedTaskId(failure.taskId());
+    if (!revision.getRollbackOnFailure()) {
+      return withLatest(stack, revision);
+    }
+    var good = earlierGood(stack);
+    if (good == null) {
+      return withLatest(
+          stack,
+          revision.setMessage(
+              revision.getMessage() + "; there is no successful revision to roll back to"));
+    }
+    revision.setRollbackRevision(revision.getNumber() + 1);
+    var rollback = restoring(state, stack, good).setUser(revision.getUser());
+    if (revision.hasDeployer()) {
+      rollback.setDeployer(revision.getDeployer());
+    }
+    return begun(withLatest(stack, revision), rollback, now);
+  }
+
+  private static StackRevision.Builder ended(Stack stack, List<StackServiceStatus> services) {
+    var revision = Stacks.latest(stack).toBuilder();
+    var messages = 0;
+    for (var service : services) {
+      var isKept = !service.getMessage().isEmpty() && messages++ < SERVICE_MESSAGES;
+      revision.addServices(
+          service.toBuilder()
+              .setMessage(
+                  isKept ? SpecDiff.shortened(service.getMessage(), MESSAGE_CHARACTERS) : ""));
+    }
+    return revision;
+  }
+}

@@ -1,0 +1,144 @@
+package dev.skein.manager.volume.plan;
+
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.Wakeup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.BackupSettings;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.VolumeBackupConfig;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+
+/// Begins the backups of volumes when they are due. The state keeps each replica's latest backup,
+/// so no due time has two backups under any leader, and all missed times together get one backup.
+public record VolumeBackupPlanner(IdSource ids) implements Planner {
+  /// How often a backup that has to wait is checked.
+  private static final Duration RETRY = Duration.ofSeconds(2);
+
+  /// How long a backup waits for a task that is starting.
+  private static final Duration START_WAIT = Duration.ofMinutes(1);
+
+  /// The number of jobs that schedules leave room for, such as the restores of a lost node.
+  private static final int JOBS_LEFT = 1_000;
+
+  @Override
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
+    var wakes = new ArrayList<Wakeup>();
+    var names = new HashSet<String>();
+    for (var id : dirty.services()) {
+      var service = state.service(id);
+      var cron = service == null ? null : VolumeBackupStates.cron(service);
+      var next = cron == null ? null : cron.next(now);
+      if (service != null && next != null) {
+        names.add(service.getSpec().getName());
+        wakes.add(new Wakeup(new DirtyKey.OfService(id), next));
+      }
+    }
+    if (names.isEmpty()) {
+      return Plan.builder().build();
+    }
+    var backups = new VolumeBackupStates(state, now);
+    var rules = new VolumeJobRules(state, now);
+    var changes = new ArrayList<Change>();
+    var room = Kinds.VOLUME_JOB.limit() - JOBS_LEFT - state.objects(Kinds.VOLUME_JOB).size();
+    for (var node : state.nodes().values()) {
+      if (node.getVolumeClaimsList().stream().noneMatch(it -> names.contains(it.getService()))) {
+        continue;
+      }
+      for (var group : VolumeGroup.allOn(state, node.getId())) {
+        var service = VolumeBackupStates.backupService(state, group);
+        var due = service == null ? null : backups.due(service, group);
+        if (service == null || due == null) {
+          continue;
+        }
+        if (changes.size() >= room || mustWait(state, node, group, due, now)) {
+          wakes.add(new Wakeup(new DirtyKey.OfService(service.getId()), now.plus(RETRY)));
+        } else {
+          changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job(state, rules, service, group, now)));
+        }
+      }
+    }
+    return new Plan(changes, wakes);
+  }
+
+  private static boolean mustWait(
+      ClusterState state, Node node, VolumeGroup group, Instant due, Instant now) {
+    return !NodeStates.isReady(node)
+        || VolumeJobs.of(state, node.getId(), group.volumes()) != null
+        || (now.isBefore(due.plus(START_WAIT))
+            && group.tasks().stream().anyMatch(task -> !TaskStates.isRunning(task)));
+  }
+
+  /// A backup that can't begin is recorded as failed, so that users see why.
+  private VolumeJob job(
+      ClusterState state, VolumeJobRules rules, Service service, VolumeGroup group, Instant now) {
+    var draft =
+        draft(state, group, service.getSpec().getVolumeBackup())
+            .setId(ids.next())
+            .setOrigin("schedule")
+            .setBackupService(service.getSpec().getName());
+    try {
+      var _ = RepositoryCredentials.of(state, draft.getBackup().getRepository());
+      return rules.begin(draft, group);
+    } catch (Rejection refused) {
+      var phase = VolumeJobPhase.VOLUME_JOB_PHASE_FAILED;
+      return VolumeJobs.failed(draft.setSourceDone(phase).build(), refused.getMessage(), now);
+    }
+  }
+
+  /// Returns a backup job for the group. Its snapshots name their owners, and lack only their ids
+  /// and times.
+  public static VolumeJob.Builder draft(
+      ClusterState state, VolumeGroup group, VolumeBackupConfig config) {
+    var consistency = BackupSettings.consistency(config);
+    var job =
+        VolumeJob.newBuilder()
+            .setType(VolumeJobType.VOLUME_JOB_TYPE_BACKUP)
+            .setSourceNodeId(group.nodeId())
+            .addAllVolumes(group.volumes())
+            .addAllClaims(group.claims())
+            .setBackup(config.toBuilder().setConsistency(consistency));
+    var settings =
+        VolumeBackupStates.users(state, group).stream()
+            .map(Service::getSpec)
+            .filter(ServiceSpec::hasVolumeBackup)
+            .map(ServiceSpec::getVolumeBackup);
+    if (settings.distinct().count() > 1) {
+      // One service's retention must not delete snapshots that another service keeps.
+      job.getBackupBuilder().clearKeepLast().clearKeepDaily().clearKeepWeekly().clearKeepMonthly();
+    }
+    for (var volume : group.volumes()) {
+      var claims = VolumeBackupStates.claimsOf(state, group, volume);
+      job.addSnapshotsBuilder()
+          .setVolume(volume)
+          .setNode(VolumeJobs.nodeName(state, group.nodeId()))
+          .addAllReplicas(VolumeGroup.replicas(claims))
+          .addAllClaims(claims)
+          .setSwarm(BackupRepositories.swarm(state))
+          .setConsistency(consistency);
+    }
+    return job;
+  }
+}

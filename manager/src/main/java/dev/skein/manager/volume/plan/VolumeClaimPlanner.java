@@ -1,0 +1,290 @@
+package dev.skein.manager.volume.plan;
+
+import dev.skein.manager.plan.DirtyKeys;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
+import dev.skein.state.SpecRevisions;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.BiPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// Records on each node which replicas last started there with a local volume. The record outlives
+/// task history and the service itself, and passes to the new node of a host that left and joined
+/// again. A node gets a claim only through a task that the scheduler has given it.
+///
+/// Runs before the planners that replace tasks.
+///
+/// @param allows whether a node satisfies a service's constraints
+public record VolumeClaimPlanner(BiPredicate<Service, Node> allows) implements Planner {
+
+  /// The room for one node's claims. Claims of removed services are evicted first, then new claims
+  /// are dropped.
+  public static final int BYTES_PER_NODE = 64 << 10;
+
+  private record Key(String service, String volume) {}
+
+  @Override
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
+    var plan = Plan.builder();
+    var uses = uses(state, dirty);
+    if (!uses.isEmpty() || !dirty.nodes().isEmpty()) {
+      store(state, VolumeClaimHolders.of(state), uses, plan);
+    }
+    return plan.build();
+  }
+
+  /// Plans that a node gets these claims, and that all other nodes lose them. A node that was
+  /// removed without a trace is recorded again, because its host has the data.
+  ///
+  /// @return false if nothing is left to change
+  public boolean give(
+      ClusterState state, List<VolumeClaim> claims, String nodeId, Plan.Builder plan) {
+    var uses = new LinkedHashMap<Key, Map<Integer, String>>();
+    slots(claims)
+        .forEach(
+            (key, slots) ->
+                uses.put(key, slots.stream().collect(Collectors.toMap(slot -> slot, _ -> nodeId))));
+    var holders = VolumeClaimHolders.of(state);
+    if (VolumeClaimHolders.find(state, nodeId) == null) {
+      var removed = Node.newBuilder().setId(nodeId);
+      removed.getDescriptionBuilder().setHostname(nodeId);
+      removed.getStatusBuilder().setState(NodeState.NODE_STATE_DOWN);
+      holders.add(removed.build());
+    }
+    return store(state, holders, uses, plan);
+  }
+
+  /// @return whether a change is needed
+  private boolean store(
+      ClusterState state,
+      List<Node> holders,
+      Map<Key, Map<Integer, String>> uses,
+      Plan.Builder plan) {
+    var changes = false;
+    var claims = new HashMap<String, List<VolumeClaim>>();
+    holders.forEach(node -> claims.put(node.getId(), claims(node, uses)));
+    inherit(state, holders, claims);
+    var removed = new ArrayList<Node>();
+    for (var node : holders) {
+      var kept = bounded(claims.getOrDefault(node.getId(), List.of()), state);
+      if (state.node(node.getId()) == null) {
+        if (!kept.isEmpty()) {
+          removed.add(with(node, kept));
+        }
+      } else if (!kept.equals(node.getVolumeClaimsList())) {
+        plan.update(with(node, kept));
+        changes = true;
+      }
+    }
+    var cluster = state.cluster();
+    if (cluster != null && !removed.equals(cluster.getRemovedNodesList())) {
+      plan.update(cluster.toBuilder().clearRemovedNodes().addAllRemovedNodes(removed).build());
+      changes = true;
+    }
+    return changes;
+  }
+
+  private static Node with(Node node, List<VolumeClaim> claims) {
+    return node.toBuilder().clearVolumeClaims().addAllVolumeClaims(claims).build();
+  }
+
+  /// Gives the claims of each host's former nodes to its current node. A former node keeps them
+  /// until the heir's are stored, because a plan's changes may be committed one by one.
+  private void inherit(
+      ClusterState state, List<Node> holders, Map<String, List<VolumeClaim>> claims) {
+    for (var former : holders) {
+      var left = claims.getOrDefault(former.getId(), List.of());
+      var heir = left.isEmpty() ? null : VolumeClaimHolders.heir(state, former);
+      if (heir == null) {
+        continue;
+      }
+      var held = left.stream().filter(claim -> wouldRelease(state, claim, former, heir)).toList();
+      var passed = left.stream().filter(claim -> !held.contains(claim)).toList();
+      claims.merge(heir.getId(), passed, VolumeClaimPlanner::merged);
+      var stored = heir.getVolumeClaimsList();
+      if (merged(stored, passed).equals(stored)) {
+        claims.put(former.getId(), held);
+      }
+    }
+  }
+
+  /// A new node lacks the labels, and may lack the role, that a constraint asks for. A claim on it
+  /// would tie nothing, and the replica would start elsewhere without its data.
+  private boolean wouldRelease(ClusterState state, VolumeClaim claim, Node former, Node heir) {
+    var service = state.serviceByName(claim.getService());
+    return service != null && allows.test(service, former) && !allows.test(service, heir);
+  }
+
+  public static List<VolumeClaim> merged(List<VolumeClaim> first, List<VolumeClaim> second) {
+    return claims(slots(Stream.concat(first.stream(), second.stream()).toList()));
+  }
+
+  private static Map<Key, Set<Integer>> slots(List<VolumeClaim> claims) {
+    var slots = new LinkedHashMap<Key, Set<Integer>>();
+    for (var claim : claims) {
+      slots
+          .computeIfAbsent(new Key(claim.getService(), claim.getVolume()), _ -> new TreeSet<>())
+          .addAll(claim.getSlotsList());
+    }
+    return slots;
+  }
+
+  /// Returns, for each volume of the changed slots, the node on which each slot uses it now.
+  private static Map<Key, Map<Integer, String>> uses(ClusterState state, DirtyKeys dirty) {
+    var uses = new LinkedHashMap<Key, Map<Integer, String>>();
+    for (var id : dirty.services()) {
+      var service = state.service(id);
+      if (service != null) {
+        var key = new Key(service.getSpec().getName(), KeptDisks.volume(service));
+        KeptDisks.homes(state, service)
+            .forEach(
+                (slot, node) -> uses.computeIfAbsent(key, _ -> new HashMap<>()).put(slot, node));
+      }
+    }
+    for (var slot : changedSlots(state, dirty)) {
+      var service = state.service(slot.serviceId());
+      if (service == null
+          || slot.isOfGlobalService()
+          || (service.getRevisionsCount() == 0
+              && !Stacks.isInProject(state, service)
+              && service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() == 0)) {
+        continue;
+      }
+      // The newest task wins, also where the runs of a job overlap.
+      for (var task : dirty.histories(state).of(slot).tasks()) {
+        var revision = SpecRevisions.find(service, task.getSpecVersion());
+        if (revision != null
+            && TaskStates.wantsToRun(task)
+            && hasStarted(task)
+            && !task.getVolumesMoved()
+            // A restore of the swarm drops a node's claims, or gives them to its heir, and the
+            // node's tasks must not take them back.
+            && state.node(task.getNodeId()) != null
+            && task.getSlot() <= VolumeLocator.SLOT_MAX) {
+          for (var volume : sources(state, service, revision.getTask(), task)) {
+            var name =
+                service.hasOneOff()
+                    ? service.getOneOff().getService()
+                    : service.getSpec().getName();
+            var key = new Key(name, volume);
+            // A one-off run must not take a replica away from the node that has its data.
+            if (!service.hasOneOff() || !isClaimed(state, key)) {
+              uses.computeIfAbsent(key, _ -> new HashMap<>()).put(task.getSlot(), task.getNodeId());
+            }
+          }
+        }
+      }
+    }
+    return uses;
+  }
+
+  private static boolean isClaimed(ClusterState state, Key key) {
+    return VolumeClaimHolders.of(state).stream()
+        .anyMatch(node -> slots(node.getVolumeClaimsList()).containsKey(key));
+  }
+
+  /// A node's description tells when a task has written to an anonymous volume.
+  private static Set<Slot> changedSlots(ClusterState state, DirtyKeys dirty) {
+    var slots = new LinkedHashSet<>(dirty.slots());
+    for (var id : dirty.nodes()) {
+      if (withData(state, id).stream().anyMatch(AnonymousVolumes::isName)) {
+        state.tasksOfNode(id).forEach(task -> slots.add(Slot.of(task)));
+      }
+    }
+    return slots;
+  }
+
+  private static List<String> withData(ClusterState state, String nodeId) {
+    var node = state.node(nodeId);
+    return node == null ? List.of() : node.getDescription().getVolumes().getWithDataList();
+  }
+
+  /// The volumes and paths that a started task claims. Older managers know only named volumes.
+  private static List<String> sources(
+      ClusterState state, Service service, TaskSpec spec, Task task) {
+    var sources = new ArrayList<>(VolumeLocator.volumesOf(spec));
+    if (FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE) {
+      sources.addAll(VolumeLocator.pathsOf(state, service, spec));
+    }
+    if (VolumeLocator.handsOn(state, service)) {
+      sources.addAll(
+          VolumeLocator.anonymous(service, task.getSlot(), withData(state, task.getNodeId())));
+    }
+    return sources;
+  }
+
+  /// A task may write before it is healthy.
+  private static boolean hasStarted(Task task) {
+    return task.hasRunningSince() || task.getStatus().hasContainerStatus();
+  }
+
+  private static List<VolumeClaim> claims(Node node, Map<Key, Map<Integer, String>> uses) {
+    if (uses.isEmpty()) {
+      return node.getVolumeClaimsList();
+    }
+    var slots = slots(node.getVolumeClaimsList());
+    uses.forEach(
+        (key, nodes) -> {
+          var here = slots.computeIfAbsent(key, _ -> new TreeSet<>());
+          here.removeAll(nodes.keySet());
+          nodes.keySet().stream()
+              .filter(slot -> node.getId().equals(nodes.get(slot)))
+              .forEach(here::add);
+        });
+    return claims(slots);
+  }
+
+  private static List<VolumeClaim> claims(Map<Key, Set<Integer>> slots) {
+    return slots.entrySet().stream()
+        .filter(entry -> !entry.getValue().isEmpty())
+        .map(
+            entry ->
+                VolumeClaim.newBuilder()
+                    .setService(entry.getKey().service())
+                    .setVolume(entry.getKey().volume())
+                    .addAllSlots(entry.getValue())
+                    .build())
+        .toList();
+  }
+
+  private static List<VolumeClaim> bounded(List<VolumeClaim> claims, ClusterState state) {
+    var excess = claims.stream().mapToInt(VolumeClaim::getSerializedSize).sum() - BYTES_PER_NODE;
+    var kept = new ArrayList<VolumeClaim>();
+    for (var claim : claims) {
+      if (excess > 0 && state.serviceByName(claim.getService()) == null) {
+        excess -= claim.getSerializedSize();
+      } else {
+        kept.add(claim);
+      }
+    }
+    while (excess > 0) {
+      excess -= kept.removeLast().getSerializedSize();
+    }
+    return kept;
+  }
+}

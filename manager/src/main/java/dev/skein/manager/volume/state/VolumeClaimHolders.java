@@ -1,0 +1,110 @@
+package dev.skein.manager.volume.state;
+
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The nodes that can hold volume claims: the members, and the removed nodes whose hosts may join
+/// again. Pure.
+public final class VolumeClaimHolders {
+  /// The room for all removed nodes in the cluster's object. The oldest are evicted.
+  static final int REMOVED_BYTES_MAX = 192 << 10;
+
+  /// A host that left without telling the managers may join again before they find it down.
+  static final Duration OVERLAP_MAX = Duration.ofMinutes(5);
+
+  private VolumeClaimHolders() {}
+
+  /// The members, and then the removed nodes.
+  public static List<Node> of(ClusterState state) {
+    var holders = new ArrayList<>(state.nodes().values());
+    var cluster = state.cluster();
+    if (cluster != null) {
+      holders.addAll(cluster.getRemovedNodesList());
+    }
+    return holders;
+  }
+
+  /// The member or removed node with this id; null if there is none.
+  public static @Nullable Node find(ClusterState state, String id) {
+    var node = state.node(id);
+    var cluster = state.cluster();
+    return node != null || cluster == null
+        ? node
+        : cluster.getRemovedNodesList().stream()
+            .filter(removed -> removed.getId().equals(id))
+            .findFirst()
+            .orElse(null);
+  }
+
+  /// Returns the node as which the host of `former` has joined again, or null if there is none.
+  public static @Nullable Node heir(ClusterState state, Node former) {
+    if (NodeStates.isDown(former)) {
+      for (var node : state.nodes().values()) {
+        if (succeeds(node, former)) {
+          return node;
+        }
+      }
+    }
+    return null;
+  }
+
+  /// Whether `heir` is the host of `former`, which left and joined again. A node that was a member
+  /// beside `former` has only a copy of its disk, for example from a VM image.
+  private static boolean succeeds(Node heir, Node former) {
+    return NodeStates.isReady(heir)
+        && heir.getDescription().getFormerNodeIdsList().contains(former.getId())
+        && !Times.instant(former.getStatus().getSince())
+            .isAfter(Times.instant(heir.getCreatedAt()).plus(OVERLAP_MAX));
+  }
+
+  /// Returns the cluster's object with the claims of a node that is being removed, or null if it
+  /// keeps none. The disk of an ephemeral node is not expected back.
+  public static @Nullable Cluster afterRemoval(ClusterState state, Node node) {
+    var cluster = state.cluster();
+    if (cluster == null
+        || node.getVolumeClaimsCount() == 0
+        || node.getSpec().getEphemeral()
+        || FeatureLevels.level(cluster) < Feature.FEATURE_MACHINES_VALUE) {
+      return null;
+    }
+    return withRemoved(cluster, node);
+  }
+
+  /// The cluster's object with one more removed node.
+  public static Cluster withRemoved(Cluster cluster, Node node) {
+    var changed = cluster.toBuilder().addRemovedNodes(removed(node));
+    while (changed.getRemovedNodesList().stream().mapToInt(Node::getSerializedSize).sum()
+        > REMOVED_BYTES_MAX) {
+      changed.removeRemovedNodes(0);
+    }
+    return changed.build();
+  }
+
+  private static Node removed(Node node) {
+    var description = node.getDescription();
+    return Node.newBuilder()
+        .setId(node.getId())
+        .setSpec(node.getSpec())
+        .setRole(node.getRole())
+        .setStatus(node.getStatus().toBuilder().setState(NodeState.NODE_STATE_DOWN))
+        .setDescription(
+            NodeDescription.newBuilder()
+                .setHostname(description.getHostname())
+                .setPlatform(description.getPlatform())
+                .setEngine(description.getEngine())
+                .addAllKeptDisks(description.getKeptDisksList()))
+        .addAllVolumeClaims(node.getVolumeClaimsList())
+        .build();
+  }
+}

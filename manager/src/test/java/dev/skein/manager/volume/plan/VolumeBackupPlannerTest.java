@@ -1,0 +1,166 @@
+package dev.skein.manager.volume.plan;
+
+import static dev.skein.manager.volume.plan.VolumeWorld.stateful;
+import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
+import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMinutes;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.backup.RestoredState;
+import dev.skein.manager.plan.DirtyKeys;
+import dev.skein.manager.plan.World;
+import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
+import dev.skein.state.Kinds;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+
+/// The schedule of backups, and what [VolumeBackupStates] says of them.
+class VolumeBackupPlannerTest {
+  private final World world = VolumeWorld.create("z");
+
+  VolumeBackupPlannerTest() {
+    var repository = Repository.newBuilder().setId("r");
+    repository.getSpecBuilder().setName("nas");
+    world.change(ChangeSets.create(Kinds.REPOSITORY, repository.build()));
+  }
+
+  private static ServiceSpec.Builder hourly(String name, String... volumes) {
+    var spec = stateful(name, volumes);
+    spec.getVolumeBackupBuilder().setRepository("nas").setSchedule("@hourly");
+    return spec;
+  }
+
+  private List<VolumeJob> jobs() {
+    return world.state().objects(Kinds.VOLUME_JOB).values().stream()
+        .sorted(VolumeJobs.BY_AGE)
+        .toList();
+  }
+
+  private void finish() {
+    for (var job : VolumeJobs.unfinished(world.state())) {
+      var done = job.toBuilder().setPhase(VOLUME_JOB_PHASE_DONE).clearSnapshots();
+      world.change(ChangeSets.update(Kinds.VOLUME_JOB, done.build()));
+    }
+    world.settle();
+  }
+
+  private List<VolumeBackupStates.Status> attention() {
+    return new VolumeBackupStates(world.state(), world.now())
+        .all().stream().filter(it -> it.health() != VolumeBackupStates.Health.OK).toList();
+  }
+
+  @Test
+  void eachTimeHasOneBackupOfEachGroupAndAnOutageHasOne() {
+    world.create(hourly("db", "data-{{.Task.Slot}}")).scale("db", 2).work().pass(ofMinutes(59));
+    assertThat(jobs()).isEmpty();
+
+    world.pass(ofMinutes(1));
+    finish();
+    world.changeLeader().pass(ofMinutes(59));
+    assertThat(jobs())
+        .map(job -> job.getVolumesList() + " " + job.getBackup().getConsistency())
+        .containsExactlyInAnyOrder(
+            "[data-1] BACKUP_CONSISTENCY_FREEZE", "[data-2] BACKUP_CONSISTENCY_FREEZE");
+    assertThat(attention()).isEmpty();
+
+    world.scale("db", 1).work().elapse(ofHours(5));
+    assertThat(attention())
+        .map(VolumeBackupStates.Status::problem)
+        .containsExactly("overdue since 2026-01-01T02:00:00Z");
+    world.changeLeader().settle();
+    finish();
+    assertThat(jobs()).hasSize(3);
+    assertThat(attention()).isEmpty();
+    assertThat(new VolumeBackupStates(world.state(), world.now()).all())
+        .map(VolumeBackupStates.Status::last)
+        .containsExactly(world.now());
+  }
+
+  @Test
+  void aBackupWaitsForAnotherJobAndForItsNode() {
+    world.create(hourly("db", "data")).work().pass(ofHours(3));
+    assertThat(jobs()).hasSize(1);
+    assertThat(attention().getFirst().problem()).contains("overdue", "has not ended");
+    finish();
+    world.pass(ofMinutes(1));
+    finish();
+    assertThat(jobs()).hasSize(2);
+
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).pass(ofHours(1));
+    assertThat(jobs()).hasSize(2);
+    assertThat(attention().getFirst().problem()).endsWith("node z is down");
+    assertThat(world.slot("db", 1).getStatus().getErr()).contains("volume restore --lost z");
+    world.nodeState("z", NodeState.NODE_STATE_READY).work().pass(ofMinutes(1));
+    assertThat(jobs()).hasSize(3);
+  }
+
+  @Test
+  void aNodeWithoutResticFailsEachTimeOnce() {
+    world.node(
+        "z",
+        node ->
+            node.setDescription(
+                node.getDescription().toBuilder()
+                    .removeCapabilities(node.getDescription().getCapabilitiesCount() - 1)));
+    world.create(hourly("db", "data")).create(stateful("plain", "files")).work().pass(ofHours(2));
+
+    assertThat(jobs()).hasSize(2);
+    assertThat(attention())
+        .map(it -> it.replicas() + " " + it.health() + " " + it.problem())
+        .containsExactly(
+            "[db.1] FAILED failed at 2026-01-01T02:00:00Z: node z has the volume, but it can't run"
+                + " restic: install the package restic",
+            "[plain.1] UNSCHEDULED ");
+  }
+
+  @Test
+  void servicesThatShareAVolumeHaveOneBackupWhoseSnapshotsNameTheirReplicas() {
+    var forgetful = hourly("a", "one");
+    forgetful.getVolumeBackupBuilder().setKeepLast(1);
+    world.create(hourly("b", "one", "two")).create(forgetful).work().pass(ofHours(1));
+
+    assertThat(jobs()).map(VolumeJob::getBackupService).containsExactly("a");
+    assertThat(jobs().getFirst().getBackup().getKeepLast()).isZero();
+    assertThat(jobs().getFirst().getSnapshotsList())
+        .map(it -> it.getSwarm() + " " + it.getVolume() + " " + it.getReplicasList())
+        .containsExactly("cluster one [a.1, b.1]", "cluster two [b.1]");
+  }
+
+  @Test
+  void afterARestoreOfTheSwarmOnlyReplicasWithASettingWaitForTheirData() throws IOException {
+    world.create(stateful("reader", "data")).work().create(hourly("db", "data"));
+    world.create(stateful("plain", "files")).work();
+    var backup = ClusterBackup.of(world.state(), world.now());
+    var cluster = Objects.requireNonNull(world.state().cluster()).toBuilder();
+    cluster.getRestorationBuilder().setIndex(world.state().index() + 1);
+
+    // A new machine of another name, and one in the place of the old one.
+    for (var hostname : List.of("other", "z")) {
+      var self = World.aNode(hostname).toBuilder().setId("new");
+      self.getManagerStatusBuilder().setAddr("10.0.0.1:2377");
+      var request = RestoreRequest.newBuilder().setDropNodes(hostname.equals("other")).build();
+      var restored = RestoredState.of(backup, request, cluster.build(), self.build());
+
+      assertThat(VolumeClaimHolders.of(restored))
+          .map(node -> node.getId() + " " + VolumeGroup.replicas(node.getVolumeClaimsList()))
+          .containsExactly(
+              request.getDropNodes() ? "new []" : "new [plain.1]", "z [reader.1, db.1]");
+      var claims = new VolumeClaimPlanner((_, _) -> true);
+      assertThat(claims.plan(restored, DirtyKeys.everythingIn(restored), world.now()).changes())
+          .as("the tasks of the former node take no claims back")
+          .isEmpty();
+    }
+  }
+}

@@ -1,0 +1,143 @@
+package dev.skein.overlay.wiring;
+
+import dev.skein.host.net.Namespace;
+import dev.skein.host.net.Netlink;
+import dev.skein.model.Networks;
+import dev.skein.overlay.table.NetworkTable;
+import dev.skein.proto.v1.Network;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+
+/// The namespace that holds a node's bridges. The host's firewall and routes never see their
+/// frames, networks may have the same subnet, and all in it is ours. Not thread-safe.
+final class SwitchNamespace {
+
+  private final Underlay node;
+  private final Namespace namespace;
+  private final WireGuard wireGuard;
+  private final Map<String, String> links = new HashMap<>();
+  private final Map<String, NetworkSegment> segments = new HashMap<>();
+  private boolean known;
+
+  SwitchNamespace(Underlay node, WireGuard wireGuard) {
+    this.node = node;
+    this.wireGuard = wireGuard;
+    namespace = namespace(node);
+  }
+
+  static Namespace namespace(Underlay node) {
+    return new Namespace(node.directory().resolve("switch"));
+  }
+
+  /// Makes the next step look at the kernel.
+  void forget() {
+    known = false;
+  }
+
+  private void look() throws IOException {
+    if (known) {
+      return;
+    }
+    links.clear();
+    segments.clear();
+    wireGuard.forget();
+    Namespace.create(namespace.file())
+        .sysctl(
+            Map.of(
+                "net.bridge.bridge-nf-call-iptables", "0",
+                "net.bridge.bridge-nf-call-ip6tables", "0",
+                "net.ipv4.ip_forward", "0",
+                "net.ipv4.conf.all.arp_ignore", "8",
+                "net.ipv6.conf.default.addr_gen_mode", "1",
+                "net.ipv6.conf.default.accept_ra", "0"));
+    for (var row : IpArguments.rows(namespace.run("ip", "-json", "link"))) {
+      var up = IpArguments.text(row, "flags").contains("\"UP\"");
+      links.put(
+          IpArguments.text(row, "ifname"),
+          up ? IpArguments.text(row, "master") : NetworkSegment.DOWN);
+    }
+    known = true;
+  }
+
+  private NetworkSegment segment(Network network) {
+    return segments.computeIfAbsent(
+        network.getId(), _ -> new NetworkSegment(node, namespace, network, links));
+  }
+
+  /// Connects a task to its networks, and those to the other nodes.
+  void connect(NetworkSandbox sandbox, NetworkTable table) throws IOException {
+    for (var link : sandbox.record().getLinksList()) {
+      look();
+      if (Networks.isEncrypted(link.getNetwork().getSpec())) {
+        wireGuard.follow(table);
+      }
+      var segment = segment(link.getNetwork());
+      segment.follow(table);
+      segment.plug(sandbox, link);
+    }
+  }
+
+  /// Adds the ports of a guest that has arrived to their bridges. Thread-safe.
+  static void activate(Underlay node, NetworkSandbox sandbox) throws IOException {
+    if (sandbox.record().getLinksCount() > 0) {
+      try (var netlink = new Netlink(namespace(node))) {
+        for (var link : sandbox.record().getLinksList()) {
+          var segment = new NetworkSegment(node, namespace(node), link.getNetwork(), Map.of());
+          netlink.setMaster(NetworkSegment.port(sandbox, link), segment.bridge());
+        }
+      }
+    }
+  }
+
+  /// Notes that a task's ports have gone with its namespace.
+  void unplugged(NetworkSandbox sandbox) {
+    sandbox
+        .record()
+        .getLinksList()
+        .forEach(link -> links.remove(NetworkSegment.port(sandbox, link)));
+  }
+
+  /// Removes the links that these tasks don't need, and the namespace with the last.
+  void prune(Collection<NetworkSandbox> sandboxes, NetworkTable table) throws IOException {
+    if (!namespace.exists()) {
+      forget();
+      return;
+    }
+    var wanted = wanted(sandboxes, table);
+    NetworkSandbox.deleteLinks(
+        namespace,
+        namespace.links().stream()
+            .filter(name -> !wanted.contains(name) && name.matches("(br|vx|ve|wg)-[\\w.-]+"))
+            .toList());
+    links.keySet().retainAll(wanted);
+    if (!wanted.contains(wireGuard.link())) {
+      wireGuard.forget();
+    }
+    if (wanted.isEmpty()) {
+      namespace.delete();
+      forget();
+    }
+  }
+
+  private Set<String> wanted(Collection<NetworkSandbox> sandboxes, NetworkTable table) {
+    var wanted = new HashSet<String>();
+    for (var sandbox : sandboxes) {
+      for (var link : sandbox.record().getLinksList()) {
+        var network = link.getNetwork();
+        wanted.add(NetworkSegment.port(sandbox, link));
+        wanted.add(segment(network).bridge());
+        if (table.networks().containsKey(network.getId())) {
+          wanted.add(segment(network).tunnel());
+        }
+        if (Networks.isEncrypted(network.getSpec())) {
+          wanted.add(wireGuard.link());
+        }
+      }
+    }
+    return wanted;
+  }
+}

@@ -1,0 +1,154 @@
+package dev.skein.state.ratis;
+
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.util.LifeCycle;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Checks 20 times a second for conditions that Ratis does not report: it stopped by itself, the
+/// leader's disk hangs, or there has been no leader for long. Also sends or expires waiting
+/// proposals.
+///
+/// Runs its own thread from [#start] until it is closed or the member has stopped.
+final class RaftHealthWatch implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(RaftHealthWatch.class);
+
+  private final RatisServer server;
+  private final RaftServer.Division division;
+  private final RaftMembership membership;
+  private final LeadershipTracker leadership;
+  private final GroupCommit commit;
+  private final Duration handOver;
+  private final LongSupplier nanoTime;
+  private final Consumer<Throwable> failed;
+  private final HungDiskDetector storage = new HungDiskDetector(RaftLimits.STORAGE_HANG.toNanos());
+  private final Thread thread;
+
+  private long lastLeaderNanos;
+  private long lastAliveNanos;
+
+  /// When Ratis was last seen running, or busy with its shutdown.
+  private long lastClosingNanos;
+  private volatile boolean closed;
+
+  /// @param handOver longest time for a leadership transfer
+  /// @param failed called once if Raft stopped by itself
+  RaftHealthWatch(
+      RatisServer server,
+      RaftMembership membership,
+      LeadershipTracker leadership,
+      GroupCommit commit,
+      Duration handOver,
+      LongSupplier nanoTime,
+      Consumer<Throwable> failed) {
+    this.server = server;
+    this.division = server.division();
+    this.membership = membership;
+    this.leadership = leadership;
+    this.commit = commit;
+    this.handOver = handOver;
+    this.nanoTime = nanoTime;
+    this.failed = failed;
+    this.thread =
+        Thread.ofPlatform().daemon().name("raft-watch-" + division.getId()).unstarted(this::run);
+  }
+
+  void start() {
+    thread.start();
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    LockSupport.unpark(thread);
+  }
+
+  private void run() {
+    lastLeaderNanos = nanoTime.getAsLong();
+    lastAliveNanos = lastLeaderNanos;
+    lastClosingNanos = lastLeaderNanos;
+    do {
+      LockSupport.parkNanos(RaftLimits.WATCH_INTERVAL.toNanos());
+      commit.expire(nanoTime.getAsLong());
+      commit.drain();
+    } while (!closed && look(nanoTime.getAsLong()));
+  }
+
+  /// @return whether to keep watching
+  private boolean look(long now) {
+    leadership.check();
+    LogIndexes log = LogIndexes.of(division);
+    if (log == null || !division.getInfo().isAlive()) {
+      return division.getRaftServer().getLifeCycleState() != LifeCycle.State.RUNNING
+          || stopped(now);
+    }
+    lastAliveNanos = now;
+    lastClosingNanos = now;
+    if (storage.hangs(log.stored(), log.next() - 1, now) && division.getInfo().isLeader()) {
+      giveUpLeadership(log.stored());
+    }
+    if (division.getInfo().getLeaderId() != null) {
+      lastLeaderNanos = now;
+      return true;
+    }
+    leadership.leader(null);
+    if (now - lastLeaderNanos > RaftLimits.NO_LEADER_RECONNECT.toNanos()) {
+      lastLeaderNanos = now;
+      server.reconnect();
+    }
+    return true;
+  }
+
+  /// A removed member stops too, but may learn of its removal a little later.
+  private boolean stopped(long now) {
+    if (leadership.isRemoved()) {
+      commit.close("this manager was removed from the cluster");
+      return false;
+    }
+    if (division.getInfo().getLifeCycleState() == LifeCycle.State.CLOSING
+        && now - lastAliveNanos < RaftLimits.CLOSING_MAX.toNanos()) {
+      lastClosingNanos = now;
+    }
+    if (now - lastClosingNanos > RaftLimits.REMOVAL_NOTICE.toNanos()) {
+      failed.accept(
+          new IllegalStateException("Raft stopped by itself; see its log for the reason"));
+      return false;
+    }
+    return true;
+  }
+
+  /// Hands leadership to a member that has stored more than this one.
+  private void giveUpLeadership(long stored) {
+    String hang = RaftLimits.STORAGE_HANG.toSeconds() + " s";
+    Optional<PeerStatus> successor =
+        membership.peers().stream()
+            .filter(peer -> peer.matchIndex() != null && peer.matchIndex() > stored)
+            .max(Comparator.comparing(PeerStatus::matchIndex));
+    if (successor.isEmpty()) {
+      LOG.warn("the disk has stored nothing for {}, and no other manager has more", hang);
+      return;
+    }
+    String id = successor.get().member().id();
+    LOG.warn("the disk has stored nothing for {}: leadership goes to {}", hang, id);
+    // A call to a server with a hanging disk may itself hang.
+    Thread.ofVirtual()
+        .name("raft-hand-over")
+        .start(
+            () -> {
+              var _ =
+                  membership
+                      .transfer(id, handOver)
+                      .exceptionally(
+                          failure -> {
+                            LOG.warn("handing over to {}: {}", id, failure.getMessage());
+                            return null;
+                          });
+            });
+  }
+}

@@ -1,0 +1,159 @@
+package dev.skein.worker.agent.effect;
+
+import dev.skein.host.net.Namespace;
+import dev.skein.model.Networks;
+import dev.skein.model.Ports;
+import dev.skein.overlay.TaskAddressAndPorts;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.worker.agent.task.TaskEvent;
+import dev.skein.worker.agent.task.WorkerTask;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskRuntime;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.NoSuchElementException;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+
+/// Runs the probes of health checks. Thread-safe. A probe blocks, so call it from a virtual thread.
+public final class HealthProber {
+
+  /// The most probe commands at the same time on this node. Further ones wait, and their timeout
+  /// starts when they run.
+  static final int COMMANDS_MAX = 64;
+
+  private static final String SHELL = "/bin/sh";
+
+  private final String address;
+  private final Function<String, Optional<TaskAddressAndPorts>> ownNetwork;
+  private final LongSupplier nanoTime;
+  private final Semaphore commands = new Semaphore(COMMANDS_MAX, true);
+
+  /// @param address the node's address, where its tasks listen
+  /// @param ownNetwork the network of a task that has its own, by its id; it is probed from inside
+  /// @param nanoTime a monotonic clock in nanoseconds
+  public HealthProber(
+      String address,
+      Function<String, Optional<TaskAddressAndPorts>> ownNetwork,
+      LongSupplier nanoTime) {
+    this.address = address;
+    this.ownNetwork = ownNetwork;
+    this.nanoTime = nanoTime;
+  }
+
+  /// Probes a task's health, within its check's timeout. A failure counts only if the task was not
+  /// frozen meanwhile.
+  TaskEvent.Probed probe(WorkerTask task, TaskRuntime runtime) throws InterruptedException {
+    while (true) {
+      var freeze = runtime.awaitThaw(task.id());
+      var probed = probeOnce(task, runtime);
+      if (probed.healthy() || Objects.equals(freeze, runtime.awaitThaw(task.id()))) {
+        return probed;
+      }
+    }
+  }
+
+  private TaskEvent.Probed probeOnce(WorkerTask task, TaskRuntime runtime)
+      throws InterruptedException {
+    var check = task.healthCheck();
+    if (check == null) {
+      return new TaskEvent.Probed(true, "");
+    }
+    var test = task.spec().getContainerSpec().getHealthcheck().getTestList();
+    var words = test.subList(1, test.size());
+    var timeout = check.timeout();
+    var inside = network(task).map(TaskAddressAndPorts::namespace).map(Namespace::new);
+    var sockets = new SocketProbe(inside.orElse(Namespace.HOST), nanoTime);
+    try {
+      return switch (test.getFirst()) {
+        case "CMD" -> command(task.id(), runtime, words, timeout);
+        case "CMD-SHELL" ->
+            command(
+                task.id(),
+                runtime,
+                Stream.concat(Stream.of(SHELL, "-c"), words.stream()).toList(),
+                timeout);
+        case "HTTP" ->
+            sockets.http(target(task, words.subList(1, words.size())), words.getFirst(), timeout);
+        case "TCP" -> sockets.tcp(target(task, words), timeout);
+        default ->
+            failed("this node's daemon knows no health check \"%s\"".formatted(test.getFirst()));
+      };
+    } catch (IOException | RuntimeRejection | IllegalArgumentException | NoSuchElementException e) {
+      // The last two come from a health check that a manager of another version accepted.
+      var message = e.getMessage();
+      return failed(message == null ? e.toString() : message);
+    }
+  }
+
+  private TaskEvent.Probed command(
+      String taskId, TaskRuntime runtime, List<String> command, Duration timeout)
+      throws RuntimeRejection, IOException, InterruptedException {
+    commands.acquire();
+    try {
+      var ended = runtime.exec(taskId, command, timeout);
+      if (ended.timedOut()) {
+        return failed(
+            "%s took longer than %s%s"
+                .formatted(command.getFirst(), text(timeout), said(ended.output())));
+      }
+      return ended.code() == 0
+          ? new TaskEvent.Probed(true, "")
+          : failed("exit code %d%s".formatted(ended.code(), said(ended.output())));
+    } finally {
+      commands.release();
+    }
+  }
+
+  private static String said(String output) {
+    return output.isEmpty() ? "" : ": " + output;
+  }
+
+  static String text(Duration duration) {
+    return duration.toNanosPart() == 0 ? duration.toSeconds() + " s" : duration.toMillis() + " ms";
+  }
+
+  /// The address of the task's target port, or of its first port when none is given. A port that
+  /// the node did not assign is used as it is.
+  private InetSocketAddress target(WorkerTask task, List<String> words) throws IOException {
+    var ports =
+        task.status().getPortsList().stream()
+            .filter(port -> Ports.protocol(port) == Protocol.PROTOCOL_TCP)
+            .toList();
+    if (words.isEmpty() && ports.isEmpty()) {
+      throw new IOException("the health check names no port and the task has none");
+    }
+    var wanted =
+        words.isEmpty() ? ports.getFirst().getTargetPort() : Integer.parseInt(words.getFirst());
+    var own = network(task);
+    if (own.isPresent()) {
+      var guest = own.get().cards().stream().map(card -> Networks.bare(card.getAddresses(0)));
+      return new InetSocketAddress(
+          Stream.concat(guest, own.get().addresses().stream()).findFirst().orElse("127.0.0.1"),
+          wanted);
+    }
+    var assigned =
+        ports.stream()
+            .filter(port -> port.getTargetPort() == wanted)
+            .mapToInt(PortConfig::getPublishedPort)
+            .findFirst()
+            .orElse(wanted);
+    return new InetSocketAddress(address, assigned);
+  }
+
+  private Optional<TaskAddressAndPorts> network(WorkerTask task) {
+    var owner = task.assignment().getTask().getNamespaceOwners().getNetwork();
+    return ownNetwork.apply(owner.isEmpty() ? task.id() : owner);
+  }
+
+  private static TaskEvent.Probed failed(String reason) {
+    return new TaskEvent.Probed(false, reason);
+  }
+}

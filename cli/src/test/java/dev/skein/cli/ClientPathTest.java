@@ -48,16 +48,18 @@ class ClientPathTest {
   /// This list only shrinks.
   private static final String PATH_USERS =
       """
-      Arguments AuditCommand BackupFlags CommandContext CompletionCommand ConfigCommands
-      ContainerTypes DevDemo EngineClient EventsCommand ExecCommand FileFlags HealthFlags
-      ImageCommands ImagePinning InfoCommand Json ListEditor LoginStore MountOption
-      NetworkCommands NetworkCreate NetworkDoctor NetworkFlags NodeCommands NodeInspection
-      NodeListing NodeLookup NodeRoles PlacementTypes PortFlags PrettyFields ProcessService
-      RebalanceCommands RequestTarget ScheduleFlags SecurityTypes ServiceAutoscale ServiceCommands
-      ServiceCreate ServiceExplain ServiceInspection ServiceListing ServiceLogs ServiceOption
-      ServiceRollback ServiceScale ServiceSpecEdit ServiceTasks ServiceUpdate SpecPart SwarmBackup
-      SwarmCa SwarmCommands SwarmLock TaskCells TaskListing TemplateRuntime
-      UnknownOutcomeException ValueType VersionCommand VmFlags VmTypes VolumeCommands
+      Arguments AuditCommand ClusterBackupFlags CommandContext CompletionCommand ConfigCommands
+      ContainerOptionTypes DevDemo EngineClient EventsCommand ExecCommand HealthFlags
+      ImageCommands ImagePinning InfoCommand Json ListOptionEditor MountOption NetworkCommands
+      NetworkCreateCommand NetworkDoctorCommand NetworkFlags NodeCommands NodeInspectCommand
+      NodeListCommand NodeLookup NodeRoleCommands OptionType PlacementOptionTypes PortFlags
+      PrettyFields ProcessServiceSpec RebalanceCommands RegistryLoginStore RequestTarget
+      ScheduleFlags SecretAndConfigFlags SecurityOptionTypes ServiceAutoscaleCommand
+      ServiceCommands ServiceCreateCommand ServiceExplainCommand ServiceInspectCommand
+      ServiceListCommand ServiceLogsCommand ServiceOption ServicePsCommand ServiceRollbackCommands
+      ServiceScaleCommand ServiceSpecEdit ServiceUpdateCommand SpecPart SwarmBackupCommands
+      SwarmCaCommand SwarmCommands SwarmUnlockCommands TaskCells TaskListing TemplateRuntime
+      UnknownOutcomeException VersionCommand VmFlags VmOptionTypes VolumeCommands
       """;
 
   private static JavaClasses client() {

@@ -3,7 +3,8 @@
 /// - **Joining.** `swarm join` checks the root certificate against the digest in the token, and
 ///   then sends the token's secret and a certificate request. A node's id is derived from its key,
 ///   so a repeated join does not create a second node.
-/// - **Roles.** A node renews its certificate when its role changes. `Member` starts the manager
+/// - **Roles.** A node renews its certificate when its role changes. `SwarmMember` starts the
+/// manager
 ///   once the certificate has the manager role, and stops it when the managers confirm a demotion.
 ///   The leader removes a demoted manager from the Raft group, unless the group would lose its
 ///   quorum.

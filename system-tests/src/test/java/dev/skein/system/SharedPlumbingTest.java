@@ -28,15 +28,15 @@ class SharedPlumbingTest {
   /// These classes stream a process's output, or supervise the process while it runs.
   private static final String PROCESS_SUPERVISORS =
       """
-      BuilderProgram Conntrack FileSystemFreeze ImportWorkspace JoinedCommand LabExercises
-      LocalCopy PrivateMount ProcessCommand ResticProcess RsyncReceiver RsyncSender SshChannel
-      Workspace
+      BuilderProgram CommandWorkspace Conntrack FileSystemFreeze ImportWorkspace LabExercises
+      LocalVolumeCopy PrivateMount ProbeProcess ProcessExec ResticProcess RsyncReceiver
+      RsyncSender SshChannel
       """;
 
   /// These classes sync a channel through which they write or verify a file.
   private static final String CHANNEL_OWNERS =
       """
-      BackupDirectory BackupFile BlobStore FileContents HostChecks LogInspection PinnedFile
+      BackupDirectory BackupFile BlobStore ExtractedFileWriter HostChecks PathHandle RaftLogCheck
       """;
 
   @ArchTest

@@ -78,7 +78,7 @@ final class ViewContext {
     return standings.computeIfAbsent(service.getId(), _ -> new ServiceCondition(this, service));
   }
 
-  /// As [Lineage#isLost], without a search in the state for each task.
+  /// As [SlotHistory#isLost], without a search in the state for each task.
   boolean isLost(Task task) {
     return !task.getNodeId().isEmpty() && !liveNodes.contains(task.getNodeId());
   }

@@ -1,6 +1,6 @@
 /// Routes, which lead HTTP requests to a service by host name.
 ///
-/// 1. A route is part of a service's spec (`admission`), and one of the state's `Claims`.
+/// 1. A route is part of a service's spec (`admission`), and one of the state's `UniqueClaims`.
 ///    `RoutePorts` gives the tasks a port of their node for each target port. Routes reach the
 ///    nodes in the mesh's table, so they drain as published ports do.
 /// 2. `CertificateReconciler` keeps one `Certificate` for each host or secret that routes name, and

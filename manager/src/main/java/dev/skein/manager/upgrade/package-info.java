@@ -1,7 +1,7 @@
 /// The leader's part in an upgrade. `UpgradeSteps` advances `Cluster.upgrade`, and the leader
-/// keeps sending each node its instruction. On the node, `Installer` starts `install.sh`. That
-/// script outlives the daemon, and restores the previous version unless the leader accepts the new
-/// daemon.
+/// keeps sending each node its instruction. On the node, `UpgradeInstaller` starts `install.sh`.
+/// That script outlives the daemon, and restores the previous version unless the leader accepts the
+/// new daemon.
 @NullMarked
 package dev.skein.manager.upgrade;
 

@@ -6,8 +6,8 @@
 ///    new node in one change set. An assigned task changes its node in no other way. The guest is
 ///    paused meanwhile, so no planner takes part.
 ///
-/// An empty kept disk takes its replica's latest copy, and `ClaimPlanner` sends the task to the
-/// node of that copy (`KeptDisks`).
+/// An empty kept disk takes its replica's latest copy, and `VolumeClaimPlanner` sends the task to
+/// the node of that copy (`KeptDisks`).
 @NullMarked
 package dev.skein.manager.vm;
 

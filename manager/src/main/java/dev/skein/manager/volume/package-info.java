@@ -5,8 +5,9 @@
 /// `VolumeGroup`.
 ///
 /// 1. A user (`service`, `backup`) or a planner begins the job through `VolumeJobRules`. An
-///    unfinished job holds its volumes in the state's `Claims`, so no second job can be committed.
-/// 2. `VolumeFeed` sends each node the jobs in which the node has work. A node gets a repository's
+///    unfinished job holds its volumes in the state's `UniqueClaims`, so no second job can be
+/// committed. 2. `VolumeFeed` sends each node the jobs in which the node has work. A node gets a
+/// repository's
 ///    secrets only while it runs restic.
 /// 3. `VolumeReportWriter` commits the nodes' reports, and `VolumeJobPlanner` advances the phase.
 ///    It stops the tasks, and `VolumeJobBlocks` keeps their successors waiting. Progress stays in
@@ -15,8 +16,8 @@
 ///    the planner runs before all planners that change tasks or claims. The claims follow only a
 ///    stored SWITCHING, and DONE follows only stored claims.
 ///
-/// The history of backups is their finished jobs (`BackupStates`). A restore reads the snapshots
-/// from the repository, because the state may be older than they are.
+/// The history of backups is their finished jobs (`VolumeBackupStates`). A restore reads the
+/// snapshots from the repository, because the state may be older than they are.
 @NullMarked
 package dev.skein.manager.volume;
 

@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/// What runtimes have in common when each task has a [TaskDirectory], a log and a [Containment].
-/// A subclass prepares, starts and adopts tasks, and puts them into [#tasks].
+/// What runtimes have in common when each task has a [TaskDirectory], a log and a
+/// [ProcessContainment]. A subclass prepares, starts and adopts tasks, and puts them into [#tasks].
 public abstract class AbstractTaskRuntime<T extends StartedTask> implements TaskRuntime {
 
   private static final Logger LOG = LoggerFactory.getLogger(AbstractTaskRuntime.class);

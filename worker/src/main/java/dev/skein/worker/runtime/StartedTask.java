@@ -45,7 +45,7 @@ public abstract class StartedTask {
   /// Kills every process of the task.
   protected abstract void kill() throws IOException;
 
-  /// The main process, for a [Containment] that has no cgroups; null if unknown.
+  /// The main process, for a [ProcessContainment] that has no cgroups; null if unknown.
   public @Nullable ProcessId main() {
     return null;
   }

@@ -39,7 +39,7 @@ import java.util.TreeSet;
 /// overlay network stays NEW until it has them; the first one that waits says why. Also finishes
 /// the removal of networks in which nothing has an address any more.
 ///
-/// Nothing is ever given back: an address is free once no object claims it (see [Claims]).
+/// Nothing is ever given back: an address is free once no object claims it (see [UniqueClaims]).
 public final class AddressPlanner implements Planner {
   /// Tasks of a service that get addresses per round.
   private static final int TASKS_PER_ROUND = 2_000;

@@ -4,10 +4,9 @@
 ///   then sends the token's secret and a certificate request. A node's id is derived from its key,
 ///   so a repeated join does not create a second node.
 /// - **Roles.** A node renews its certificate when its role changes. `SwarmMember` starts the
-/// manager
-///   once the certificate has the manager role, and stops it when the managers confirm a demotion.
-///   The leader removes a demoted manager from the Raft group, unless the group would lose its
-///   quorum.
+///   manager once the certificate has the manager role, and stops it when the managers confirm a
+///   demotion. The leader removes a demoted manager from the Raft group, unless the group would
+///   lose its quorum.
 /// - **Expired certificates.** An expired certificate is accepted only for its own renewal.
 ///   Managers renew their own certificates with the root key in their state (`SelfIssuer`), so a
 ///   cluster that was off for years recovers by itself.

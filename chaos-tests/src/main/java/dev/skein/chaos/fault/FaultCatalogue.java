@@ -19,7 +19,7 @@ public final class FaultCatalogue {
               ClockFaults.all(),
               MemberFaults.all(),
               ClientFaults.all(),
-              List.of(MeshFault.fault(), HostileFault.fault(), UpgradeFault.fault()))
+              List.of(MeshRulesFlushFault.fault(), HostileFault.fault(), UpgradeFault.fault()))
           .flatMap(List::stream)
           .toList();
 

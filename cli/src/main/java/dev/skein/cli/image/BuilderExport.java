@@ -1,8 +1,8 @@
 package dev.skein.cli.image;
 
 import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.Blob;
@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Takes images out of a builder. Their blobs can be read until this is closed.
 ///
@@ -78,13 +79,17 @@ public final class BuilderExport implements Closeable {
     }
     var check =
         described instanceof JsonArray list && !list.isEmpty()
-            ? Json.at(list.get(0), "Healthcheck")
-            : Json.at(described, "Docker.config.Healthcheck");
+            ? field(list.get(0), "Healthcheck")
+            : field(field(field(described, "Docker"), "config"), "Healthcheck");
     if (check instanceof JsonObject && json.get("config") instanceof JsonObject config) {
       config.add("Healthcheck", check);
       return Blob.of(Blob.CONFIG, json);
     }
     return exported;
+  }
+
+  private static @Nullable JsonElement field(@Nullable JsonElement object, String name) {
+    return object instanceof JsonObject fields ? fields.get(name) : null;
   }
 
   /// The remembered blobs that the cluster has, by their uncompressed digests.

@@ -6,7 +6,7 @@ import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.FailureMessages;
 import dev.skein.cli.framework.Flag;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.LetterCase;
 import dev.skein.model.SecurityOption;
 import dev.skein.model.TextFile;
@@ -73,9 +73,9 @@ final class SecurityOptionTypes {
   private static List<String> capabilities(ComposeKey list) {
     var names = new TreeSet<String>();
     ContainerOptionTypes.names(list)
-        .forEach(name -> names.add(ContainerSettings.capability(name.strip())));
-    return names.contains(ContainerSettings.ALL)
-        ? List.of(ContainerSettings.ALL)
+        .forEach(name -> names.add(ContainerSettingRules.capability(name.strip())));
+    return names.contains(ContainerSettingRules.ALL)
+        ? List.of(ContainerSettingRules.ALL)
         : List.copyOf(names);
   }
 

@@ -33,10 +33,14 @@ public record ImageImporter(
   /// The user and group of KubeVirt's QEMU.
   private static final int OWNER = 107;
 
+  /// An imported image.
+  ///
   /// @param image can be read until the workspace is closed
   /// @param advice how to run it
   public record Result(PackedImage image, List<String> advice) {}
 
+  /// Reads a file, and makes an image of it.
+  ///
   /// @param file null for standard input
   /// @param format `raw`, `rootfs`, or null to go by the content
   public Result read(@Nullable Path file, @Nullable String format) throws IOException {

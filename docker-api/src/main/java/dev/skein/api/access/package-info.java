@@ -6,8 +6,7 @@
 /// 2. `Authenticator` checks a token once the manager's replica has reached the leader's index.
 ///    `StreamRevoker` closes a stream when its token or its rights end.
 /// 3. `AccessGate` checks the role that the operation's `AccessLevel` needs. Operations on a single
-/// node
-///    are for admins. The manager that takes the request also checks blobs and registries
+///    node are for admins. The manager that takes the request also checks blobs and registries
 ///    (`ImageRights`), and the owner of an exec.
 ///
 /// `PrincipalResolver` and `AccessGate` are in `api.operation`.

@@ -15,7 +15,7 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.admission.ClusterRoutingRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ExtensionFields;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
@@ -142,7 +142,7 @@ record ClusterAdmission(SecureRandom random) {
     var logDriver = spec.getTaskDefaults().getLogDriver();
     Rejection.validate(
         "TaskDefaults",
-        () -> ContainerSettings.check(ContainerSpec.getDefaultInstance(), logDriver));
+        () -> ContainerSettingRules.check(ContainerSpec.getDefaultInstance(), logDriver));
     var ca = spec.getCaConfig();
     DurationRules.checkAtLeast(
         "certificate expiry",

@@ -12,8 +12,8 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.query.PagedListing;
 import dev.skein.manager.route.admission.CreateRouteAuthority;
+import dev.skein.manager.route.query.RouteDiagnosis;
 import dev.skein.manager.route.query.RouteListing;
-import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.ServerStream;
 import dev.skein.manager.rpc.UnaryResponse;
@@ -182,7 +182,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           return scope.redacted(
               service,
               ServiceExplanation.of(scope.state(), service, now).toBuilder()
-                  .addAllSentences(RouteProblems.sentences(scope.state(), service, now))
+                  .addAllSentences(RouteDiagnosis.sentences(scope.state(), service, now))
                   .build());
         });
   }

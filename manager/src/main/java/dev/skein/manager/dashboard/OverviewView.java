@@ -4,7 +4,7 @@ import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
 import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 
 import dev.skein.manager.query.ObjectLookup;
-import dev.skein.manager.route.query.RouteProblems;
+import dev.skein.manager.route.query.RouteDiagnosis;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.UpdateStates;
@@ -172,7 +172,7 @@ final class OverviewView {
       routes.addAll(service.getSpec().getRoutesList());
     }
     overview.setServiceTally(conditions.tally());
-    for (var problem : RouteProblems.of(context.state, routes, context.now)) {
+    for (var problem : RouteDiagnosis.of(context.state, routes, context.now)) {
       var hasFailed = problem.health() == CertificateStatus.Health.FAILED;
       var condition = hasFailed ? CONDITION_FAILING : CONDITION_DEGRADED;
       found("route", "routes", condition, problem.text() + ".");

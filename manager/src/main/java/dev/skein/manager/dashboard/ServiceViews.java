@@ -3,8 +3,8 @@ package dev.skein.manager.dashboard;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 
 import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.route.query.RouteDiagnosis;
 import dev.skein.manager.route.query.RouteListing;
-import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.service.state.Canary;
@@ -197,7 +197,7 @@ record ServiceViews(ViewContext context) {
   /// Most waiting slots are refused for the same reasons, so only the first slot lists them.
   private ExplainServiceResponse explanation(Service service) {
     var answer = ServiceExplanation.of(context.state, service, context.now).toBuilder();
-    answer.addAllSentences(RouteProblems.sentences(context.state, service, context.now));
+    answer.addAllSentences(RouteDiagnosis.sentences(context.state, service, context.now));
     var isListed = false;
     for (var slot : answer.getSlotsBuilderList()) {
       var refusals = slot.getRefusalsList().stream().limit(isListed ? 0 : REFUSALS_MAX).toList();

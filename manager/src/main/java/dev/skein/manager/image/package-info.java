@@ -4,9 +4,8 @@
 /// 1. A manager's API takes the blobs into its own `BlobStore`, and `ImageRecordsService` records
 ///    the image through `ImageAdmission`.
 /// 2. `ImagePlanner` chooses two holders, and `ImageFeed` tells them to fetch the image.
-/// 3. A node asks `BlobLocator` who has a blob, and the sender asks whether the node may get
-///    it (`ImageAccess`). Only the leader's memory says which node has downloaded a registry's
-/// layer,
+/// 3. A node asks `BlobLocator` who has a blob, and the sender asks whether the node may get it
+///    (`ImageAccess`). Only the leader's memory says which node has downloaded a registry's layer,
 ///    because the registry remains as a source.
 @NullMarked
 package dev.skein.manager.image;

@@ -53,6 +53,8 @@ public final class SpecLimits {
 
   private SpecLimits() {}
 
+  /// Refuses a count above the limit.
+  ///
   /// @param what a plural, such as `networks`
   public static void checkCount(int count, String what, int limit) throws Rejection {
     if (count > limit) {
@@ -60,6 +62,8 @@ public final class SpecLimits {
     }
   }
 
+  /// Refuses a spec above [#SPEC_BYTES].
+  ///
   /// @param whose `node` or `cluster`
   public static void checkSize(String whose, Message spec) throws Rejection {
     if (spec.getSerializedSize() > SPEC_BYTES) {

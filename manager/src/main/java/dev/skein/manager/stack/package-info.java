@@ -6,10 +6,9 @@
 ///    yields the errors and the changes. The definition and the versions are committed first, and
 ///    the `Stack` with its new revision last.
 /// 3. `StackPlanner` takes the same steps (`ResourceSteps`, `ServiceDeployStep`) as
-/// `DeploymentTracker`
-///    finds them due. A service's `DeploymentMark` records its step in the same change, so a new
-///    leader needs nothing else. Each step also writes the stack, so the step conflicts with a
-///    user's newer request.
+///    `DeploymentTracker` finds them due. A service's `DeploymentMark` records its step in the same
+///    change, so a new leader needs nothing else. Each step also writes the stack, so the step
+///    conflicts with a user's newer request.
 /// 4. `OrphanedServices` keeps a service that has left the file from running beside its successor.
 ///
 /// A stop or a start keeps its progress in the services alone: the client repeats one request, and

@@ -4,10 +4,10 @@
 /// A move, a backup, a restore and a migration are each a `VolumeJob`, which covers a
 /// `VolumeGroup`.
 ///
-/// 1. A user (`service`, `backup`) or a planner begins the job through `VolumeJobRules`. An
-///    unfinished job holds its volumes in the state's `UniqueClaims`, so no second job can be
-/// committed. 2. `VolumeFeed` sends each node the jobs in which the node has work. A node gets a
-/// repository's
+/// 1. A user (`service`, `backup`), `VolumeBackupPlanner` or `DrainMovePlanner` begins the job
+///    through `VolumeJobRules`. An unfinished job holds its volumes in the state's `UniqueClaims`,
+///    so no second job can be committed.
+/// 2. `VolumeFeed` sends each node the jobs in which the node has work. A node gets a repository's
 ///    secrets only while it runs restic.
 /// 3. `VolumeReportWriter` commits the nodes' reports, and `VolumeJobPlanner` advances the phase.
 ///    It stops the tasks, and `VolumeJobBlocks` keeps their successors waiting. Progress stays in

@@ -6,7 +6,7 @@ import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
-import dev.skein.manager.route.query.RouteProblems;
+import dev.skein.manager.route.query.RouteDiagnosis;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
@@ -124,7 +124,7 @@ final class ClusterChecks {
   }
 
   private static List<Finding> routes(ClusterState state, Instant now) {
-    var problems = RouteProblems.of(state, RouteReferences.all(state), now);
+    var problems = RouteDiagnosis.of(state, RouteReferences.all(state), now);
     if (problems.isEmpty()) {
       return List.of(ok("routes", "nodes serve them, and no certificate is missing or overdue"));
     }

@@ -72,20 +72,21 @@ final class NodeChecks {
                     peer -> MemberChecks.port(peer.address(), ManagerProbe.connect(peer))));
       }
     }
-    checks.put("disk space", () -> List.of(HostChecks.space(dataRoot)));
-    checks.put("disk fsync", () -> List.of(HostChecks.fsync(dataRoot, nanoTime)));
-    checks.put("open files", () -> List.of(HostChecks.openFiles()));
-    checks.put("kernel and containerd", () -> HostChecks.capabilities(worker, info.getError()));
+    checks.put("disk space", () -> List.of(DoctorHostChecks.space(dataRoot)));
+    checks.put("disk fsync", () -> List.of(DoctorHostChecks.fsync(dataRoot, nanoTime)));
+    checks.put("open files", () -> List.of(DoctorHostChecks.openFiles()));
+    checks.put(
+        "kernel and containerd", () -> DoctorHostChecks.capabilities(worker, info.getError()));
     if (worker != null) {
       checks.put("agent", () -> monitor.liveness().stream().map(NodeChecks::finding).toList());
       checks.put(
           "image space",
-          () -> worker.imageDiskPercent().stream().mapToObj(HostChecks::imageSpace).toList());
+          () -> worker.imageDiskPercent().stream().mapToObj(DoctorHostChecks::imageSpace).toList());
       if (worker.isConnected()) {
         checks.put("image transfers", () -> MemberChecks.transfers(worker.transfers().probe()));
-        checks.put("volumes", () -> HostChecks.seals(worker.straySeals()));
+        checks.put("volumes", () -> DoctorHostChecks.seals(worker.straySeals()));
       }
-      checks.put("tasks", () -> HostChecks.tasks(worker.taskWarnings()));
+      checks.put("tasks", () -> DoctorHostChecks.tasks(worker.taskWarnings()));
       checks.put("overlay traffic", () -> overlay(worker));
     }
     return timed.run(checks).stream().flatMap(List::stream).toList();

@@ -91,10 +91,10 @@ class ChecksTest {
   @Test
   void tasksWithTheSameWarningShareOneShortFinding() {
     var warnings = Map.of("output was lost", List.of("g", "f", "e", "d", "c", "b", "a"));
-    var finding = HostChecks.tasks(warnings).getFirst();
+    var finding = DoctorHostChecks.tasks(warnings).getFirst();
     assertThat(result(finding)).isEqualTo("warning");
     assertThat(finding.getDetail()).isEqualTo("a, b, c, d, e and 2 more: output was lost");
-    assertThat(HostChecks.tasks(Map.of())).map(ChecksTest::result).containsExactly("ok");
+    assertThat(DoctorHostChecks.tasks(Map.of())).map(ChecksTest::result).containsExactly("ok");
   }
 
   @Test

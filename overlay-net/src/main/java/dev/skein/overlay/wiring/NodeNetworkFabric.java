@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
-import dev.skein.host.net.NeighbourTable;
+import dev.skein.host.net.NeighbourTableLimits;
 import dev.skein.host.net.NftChains;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.overlay.table.NetworkTable;
@@ -159,7 +159,7 @@ public final class NodeNetworkFabric {
     if (!Files.exists(node.directory())) {
       Files.createDirectories(node.directory());
       Files.setPosixFilePermissions(node.directory(), PosixFilePermissions.fromString("rwx------"));
-      problems.attempt("neighbour table", () -> NeighbourTable.enlarge(node.host()));
+      problems.attempt("neighbour table", () -> NeighbourTableLimits.enlarge(node.host()));
       problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
     }
     sandboxes.put(sandbox.id(), sandbox);

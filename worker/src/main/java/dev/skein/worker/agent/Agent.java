@@ -11,7 +11,7 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.worker.agent.effect.HealthProber;
 import dev.skein.worker.agent.effect.MigrationTracker;
-import dev.skein.worker.agent.effect.TaskRunner;
+import dev.skein.worker.agent.effect.TaskEffectExecutor;
 import dev.skein.worker.agent.log.LogPublisher;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.session.ManagerSession;
@@ -67,7 +67,7 @@ public final class Agent implements AutoCloseable {
   private final Map<String, WorkerTask> tasks = new ConcurrentHashMap<>();
   private final AgentMetrics metrics = new AgentMetrics();
   private final AgentHooks hooks = new AgentHooks();
-  private final TaskRunner runner;
+  private final TaskEffectExecutor runner;
   private final TaskSecrets files;
   private final LogPublisher logs;
   private final SessionKeeper link;
@@ -107,7 +107,7 @@ public final class Agent implements AutoCloseable {
     this.description = description;
     files = new TaskSecrets(new TmpfsDirectories(config.nodeId()));
     runner =
-        new TaskRunner(
+        new TaskEffectExecutor(
             tasks::get,
             runtimes,
             network,
@@ -116,7 +116,7 @@ public final class Agent implements AutoCloseable {
             new HealthProber(config.addr(), network::ownNetwork, config.nanoTime()),
             files,
             migrations,
-            TaskRunner.Timeouts.DEFAULT,
+            TaskEffectExecutor.Timeouts.DEFAULT,
             (id, event) -> post(new AgentEvent.OfTask(id, event)));
     logs = new LogPublisher(tasks::get, runner::runtimeOf, blocking);
     var memory = journal.read();

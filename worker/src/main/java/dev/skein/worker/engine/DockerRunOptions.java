@@ -3,7 +3,7 @@ package dev.skein.worker.engine;
 import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mounts;
 import dev.skein.model.NumericAddress;
@@ -57,7 +57,7 @@ final class DockerRunOptions {
     refuseUnsupported(config, host);
     var spec = spec(container);
     var log = DriverConfig.newBuilder().putAllOptions(host.getLogConfig().getConfigMap()).build();
-    ContainerSettings.check(spec, log);
+    ContainerSettingRules.check(spec, log);
     Mounts.check(spec.getMountsList());
     return new TaskSpec(
         container.getId(),

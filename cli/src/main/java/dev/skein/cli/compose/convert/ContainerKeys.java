@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.ComposeKey;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.ServiceSpec;
 import java.util.ArrayList;
@@ -15,7 +15,7 @@ final class ContainerKeys {
       // Each key is checked alone, so that an error has its line.
       var part = OptionKeys.read(service, setting.name());
       var alone = part.getTaskTemplate().getContainerSpec();
-      setting.check(() -> ContainerSettings.check(alone, DriverConfig.getDefaultInstance()));
+      setting.check(() -> ContainerSettingRules.check(alone, DriverConfig.getDefaultInstance()));
       spec.mergeFrom(part);
     }
     var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();

@@ -3,7 +3,7 @@ package dev.skein.cli.compose.convert;
 import static dev.skein.cli.compose.model.ComposeKey.require;
 
 import dev.skein.cli.compose.model.ComposeKey;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.GlobalJob;
@@ -52,7 +52,7 @@ final class DeployKeys {
       var driver = task.getLogDriverBuilder();
       OptionKeys.map(service, "logging", spec);
       logging.check(
-          () -> ContainerSettings.check(ContainerSpec.getDefaultInstance(), driver.build()));
+          () -> ContainerSettingRules.check(ContainerSpec.getDefaultInstance(), driver.build()));
     }
     spec.mergeEndpointSpec(EndpointSpec.getDefaultInstance());
     OptionKeys.map(service, "deploy", spec);

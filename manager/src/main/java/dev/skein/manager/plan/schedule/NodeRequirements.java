@@ -2,7 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.ImageName;
@@ -90,7 +90,7 @@ public record NodeRequirements(
         task.getNetworksList(),
         revision.getEndpoint().getPortsList().stream()
             .anyMatch(port -> port.getProtocol() == Protocol.PROTOCOL_SCTP),
-        ContainerSettings.isPrivileged(task.getContainerSpec()),
+        ContainerSettingRules.isPrivileged(task.getContainerSpec()),
         Vms.isVm(task) ? Vms.hardware(task) : null,
         placement.getPreferencesList().stream()
             .map(preference -> preference.getSpread().getSpreadDescriptor())
@@ -170,7 +170,7 @@ public record NodeRequirements(
     if (!constraintsHold(node)) {
       return NodeFilter.CONSTRAINTS;
     }
-    if (privileged && !has(node, runtime + ": " + ContainerSettings.PRIVILEGED)) {
+    if (privileged && !has(node, runtime + ": " + ContainerSettingRules.PRIVILEGED)) {
       return NodeFilter.PRIVILEGED;
     }
     if (hardwareLack(node) != null) {

@@ -2,7 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.NodePaths;
 import dev.skein.model.Ports;
 import dev.skein.model.SharedNamespaces;
@@ -123,7 +123,7 @@ public final class PlacementReasons {
       case NETWORK ->
           "the node cannot join the service's networks: " + requirements.networkLack(node);
       case SCTP -> "the service publishes an SCTP port, but " + Ports.NO_SCTP;
-      case PRIVILEGED -> ContainerSettings.NOT_PRIVILEGED;
+      case PRIVILEGED -> ContainerSettingRules.NOT_PRIVILEGED;
       case HARDWARE -> String.valueOf(requirements.hardwareLack(node));
       case HOST_PORT ->
           "a host port is in use there, one of "

@@ -59,7 +59,7 @@ public final class SchedulePlanner implements Planner {
   private final Set<NodeReservations.Group> waitingSharers = new HashSet<>();
   // The groups that join namespaces. Any change of an owner's task may release them.
   private final Set<NodeReservations.Group> waitingJoiners = new HashSet<>();
-  private @Nullable NodeOrder order;
+  private @Nullable NodeRankingCache order;
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
@@ -354,7 +354,7 @@ public final class SchedulePlanner implements Planner {
         int share,
         List<Task> mayUse) {
       if (order == null || !order.isOf(state.nodes())) {
-        order = new NodeOrder(state.nodes(), occupancy);
+        order = new NodeRankingCache(state.nodes(), occupancy);
       }
       var unheld = affinity.choice(first, occupancy);
       var shared = holds.narrowed(unheld, mayUse);

@@ -15,10 +15,10 @@ import org.jspecify.annotations.Nullable;
 /// Chooses the nodes for a group's tasks: spread evenly over the values of each label, outermost
 /// first, then the best [RankedNode] among the nodes that have these values.
 ///
-/// The service's own tasks and failures can only move a node back from its rank in the [NodeOrder].
-/// So nodes are examined in that order, and only while the next one could beat the best one found:
-/// usually about one node for each task. A node without room is dropped, so each is refused only
-/// once.
+/// The service's own tasks and failures can only move a node back from its rank in the
+/// [NodeRankingCache]. So nodes are examined in that order, and only while the next one could beat
+/// the best one found: usually about one node for each task. A node without room is dropped, so
+/// each is refused only once.
 final class SpreadTree {
   private final NodeReservations.Group group;
   private final NodeRequirements requirements;
@@ -50,7 +50,7 @@ final class SpreadTree {
       NodeReservations.Group group,
       ClusterState state,
       ClusterOccupancy occupancy,
-      NodeOrder order,
+      NodeRankingCache order,
       SharedVolumeAffinity.@Nullable Choice shared,
       Instant now) {
     this.shared = shared;

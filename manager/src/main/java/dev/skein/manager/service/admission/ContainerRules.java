@@ -6,7 +6,7 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.vm.admission.VmRules;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Mounts;
 import dev.skein.model.Ports;
 import dev.skein.model.RuntimeKind;
@@ -95,7 +95,7 @@ public final class ContainerRules {
   private static void checkContainer(ServiceSpec spec) throws Rejection {
     var task = spec.getTaskTemplate();
     try {
-      ContainerSettings.check(task.getContainerSpec(), task.getLogDriver());
+      ContainerSettingRules.check(task.getContainerSpec(), task.getLogDriver());
       Mounts.check(Vms.withoutRoot(task.getContainerSpec(), TemplateExpander.sampleMounts(spec)));
       if (Vms.keepsRoot(task.getContainerSpec())) {
         VmRules.checkRoot(spec);

@@ -59,7 +59,7 @@ public final class VmRules {
     }
   }
 
-  /// @throws Rejection naming the first problem
+  /// Refuses the spec of a VM with its first problem.
   public static void check(ServiceSpec spec) throws Rejection {
     var task = spec.getTaskTemplate();
     for (var field : task.getContainerSpec().getAllFields().keySet()) {

@@ -76,6 +76,8 @@ public record ContentStore(Containerd containerd) {
     }
   }
 
+  /// Parses a document of an image.
+  ///
   /// @param name for the message when it is no JSON object, or has too many values
   public static JsonObject parse(byte[] bytes, String name) throws IOException {
     var text = new StringReader(new String(bytes, StandardCharsets.UTF_8));

@@ -8,7 +8,7 @@ import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.ProcessStat;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.ImageName;
 import dev.skein.model.RegistryAuths;
 import dev.skein.model.RuntimeKind;
@@ -154,7 +154,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     features.removeIf(feature -> feature.name().equals(CgroupFeature.PROCESS_TREE));
     features.add(new CgroupFeature(CgroupFeature.PROCESS_TREE, true, "a pid namespace"));
     if (privileged) {
-      features.add(new CgroupFeature(ContainerSettings.PRIVILEGED, true, "allowed"));
+      features.add(new CgroupFeature(ContainerSettingRules.PRIVILEGED, true, "allowed"));
     }
     return new RuntimeDescription("", features);
   }
@@ -303,8 +303,8 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
             ? SystemContainer.complete(merged, image, layers)
             : merged;
     var container = OciSpec.container(whole);
-    if (ContainerSettings.isPrivileged(container) && !privileged) {
-      throw new RuntimeRejection(ContainerSettings.NOT_PRIVILEGED);
+    if (ContainerSettingRules.isPrivileged(container) && !privileged) {
+      throw new RuntimeRejection(ContainerSettingRules.NOT_PRIVILEGED);
     }
     var user =
         ContainerUser.resolve(

@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.host.process.ProcFs;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Networks;
 import dev.skein.overlay.dns.ResolverOptions;
 import dev.skein.overlay.wiring.Uplinks;
@@ -60,7 +60,7 @@ final class EtcFiles {
     var lines = new ArrayList<>(network == null ? ofNode("hosts") : List.of(LOOPBACK_HOSTS));
     var node = network == null ? "127.0.0.1" : Uplinks.GATEWAY;
     for (var line : spec.getHostsList()) {
-      lines.add(line.strip().replaceFirst("^" + ContainerSettings.HOST_GATEWAY, node));
+      lines.add(line.strip().replaceFirst("^" + ContainerSettingRules.HOST_GATEWAY, node));
     }
     if (network != null && !network.addresses().isEmpty()) {
       network.addresses().forEach(address -> lines.add(address + "\t" + hostname));

@@ -1,12 +1,12 @@
 package dev.skein.worker.runtime.container;
 
-import static dev.skein.worker.runtime.oci.OciJson.array;
+import static dev.skein.worker.runtime.oci.RuntimeSpecJson.array;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Mounts;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
@@ -16,7 +16,7 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources.Network;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.oci.InitProgram;
-import dev.skein.worker.runtime.oci.OciJson;
+import dev.skein.worker.runtime.oci.RuntimeSpecJson;
 import dev.skein.worker.runtime.oci.SecurityProfile;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -78,7 +78,7 @@ final class OciSpec {
       throws RuntimeRejection {
     try {
       var spec = ImageDefaults.fill(options.spec(), image);
-      ContainerSettings.check(spec, options.logDriver());
+      ContainerSettingRules.check(spec, options.logDriver());
       Mounts.check(Vms.withoutRoot(spec, spec.getMountsList()));
       return new ContainerOptions(spec, options.logDriver());
     } catch (IllegalArgumentException e) {
@@ -147,13 +147,13 @@ final class OciSpec {
       String cgroup,
       boolean limitsSwap)
       throws RuntimeRejection, IOException {
-    var spec = OciJson.base();
+    var spec = RuntimeSpecJson.base();
     spec.addProperty("hostname", EtcFiles.hostname(task.id(), container(task), network));
     fill(spec.getAsJsonObject("process"), task, user);
     SecurityProfile.apply(container(task), spec);
     if (container(task).getShmSize() > 0) {
       // The last size counts.
-      OciJson.mountOptions(spec, "/dev/shm").add("size=" + container(task).getShmSize());
+      RuntimeSpecJson.mountOptions(spec, "/dev/shm").add("size=" + container(task).getShmSize());
     }
     var linux = spec.getAsJsonObject("linux");
     linux.addProperty("cgroupsPath", cgroup);

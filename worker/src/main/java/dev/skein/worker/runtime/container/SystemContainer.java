@@ -14,7 +14,7 @@ import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.StartResources.Bind;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.oci.OciJson;
+import dev.skein.worker.runtime.oci.RuntimeSpecJson;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -72,7 +72,7 @@ final class SystemContainer {
   static UnpackedImage booted(UnpackedImage image) {
     var config = image.config().deepCopy();
     List.of("Entrypoint", "User").forEach(config::remove);
-    config.add("Cmd", OciJson.array(List.of(INIT)));
+    config.add("Cmd", RuntimeSpecJson.array(List.of(INIT)));
     if (config.get("Volumes") instanceof JsonObject volumes) {
       var own = List.of(CGROUPS, Path.of("/run"), Path.of("/run/lock"), Path.of("/tmp"));
       volumes.keySet().removeIf(path -> own.contains(Path.of("/", path).normalize()));
@@ -162,7 +162,7 @@ final class SystemContainer {
       case UNIFIED -> {
         // The container may write to the top of its tree, so the limits are one level above.
         linux.addProperty("cgroupsPath", cgroup + "/system");
-        OciJson.mountOptions(spec, CGROUPS.toString()).remove(new JsonPrimitive("ro"));
+        RuntimeSpecJson.mountOptions(spec, CGROUPS.toString()).remove(new JsonPrimitive("ro"));
       }
       case NAMED -> {
         // This hierarchy has no controller. All others stay read-only.
@@ -170,7 +170,7 @@ final class SystemContainer {
         mount.addProperty("destination", CGROUPS + "/systemd");
         mount.addProperty("type", "bind");
         mount.addProperty("source", CGROUPS + "/systemd" + cgroup);
-        mount.add("options", OciJson.array(List.of("bind", "nosuid", "noexec", "nodev")));
+        mount.add("options", RuntimeSpecJson.array(List.of("bind", "nosuid", "noexec", "nodev")));
         spec.getAsJsonArray("mounts").add(mount);
       }
       case PLAIN -> {}

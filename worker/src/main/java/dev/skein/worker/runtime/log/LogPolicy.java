@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.log;
 
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.proto.v1.DriverConfig;
 
 /// Limits a task's kept output: each stream keeps between `segments - 1` and `segments` times
@@ -36,11 +36,11 @@ public record LogPolicy(long segmentBytes, int segments) {
   LogPolicy with(DriverConfig driver) {
     return new LogPolicy(
         Math.clamp(
-            ContainerSettings.logFileBytes(driver).orElse(segmentBytes),
+            ContainerSettingRules.logFileBytes(driver).orElse(segmentBytes),
             MIN_SEGMENT_BYTES,
             MAX_SEGMENT_BYTES),
         Math.clamp(
-            ContainerSettings.logFiles(driver).orElse(segments), MIN_SEGMENTS, MAX_SEGMENTS));
+            ContainerSettingRules.logFiles(driver).orElse(segments), MIN_SEGMENTS, MAX_SEGMENTS));
   }
 
   /// The most bytes kept of one stream.

@@ -27,7 +27,8 @@ final class AppArmor {
         return false;
       }
       var profile =
-          (Files.exists(ABI) ? "abi <abi/3.0>,\n" : "") + OciJson.resource("apparmor.profile");
+          (Files.exists(ABI) ? "abi <abi/3.0>,\n" : "")
+              + RuntimeSpecJson.resource("apparmor.profile");
       var parser = new ProcessBuilder("/sbin/apparmor_parser", "--replace", "--skip-cache");
       var result = Subprocess.of(parser.redirectErrorStream(true).start()).input(profile).await();
       if (!result.succeeded()) {

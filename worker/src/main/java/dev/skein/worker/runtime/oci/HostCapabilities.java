@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.oci;
 
 import dev.skein.host.process.ProcFs;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -26,7 +26,7 @@ final class HostCapabilities {
 
   private static List<String> capabilities() {
     var bits = Long.parseUnsignedLong(words("self/status", "CapBnd:").get(1), 16);
-    var all = ContainerSettings.CAPABILITIES;
+    var all = ContainerSettingRules.CAPABILITIES;
     return IntStream.range(0, all.size())
         .filter(bit -> ((bits >> bit) & 1) == 1)
         .mapToObj(all::get)

@@ -17,7 +17,7 @@ import java.util.Set;
 final class Seccomp {
 
   private static final JsonElement DEFAULT =
-      JsonParser.parseString(OciJson.resource("seccomp.json"));
+      JsonParser.parseString(RuntimeSpecJson.resource("seccomp.json"));
   private static final String MACHINE = System.getProperty("os.arch", "");
 
   /// The architecture as Go names it, and as libseccomp does.
@@ -39,7 +39,7 @@ final class Seccomp {
       }
       for (var entry : list(profile, "archMap")) {
         if (texts(entry.getAsJsonObject(), "architecture").contains(NATIVE)) {
-          var all = OciJson.array(List.of(NATIVE));
+          var all = RuntimeSpecJson.array(List.of(NATIVE));
           texts(entry.getAsJsonObject(), "subArchitectures").forEach(all::add);
           profile.add("architectures", all);
         }
@@ -57,7 +57,7 @@ final class Seccomp {
       var rule = entry.getAsJsonObject();
       if (!conditions(rule, "includes", capabilities).contains(false)
           && !conditions(rule, "excludes", capabilities).contains(true)) {
-        rule.add("names", OciJson.array(texts(rule, rule.has("names") ? "names" : "name")));
+        rule.add("names", RuntimeSpecJson.array(texts(rule, rule.has("names") ? "names" : "name")));
         rules.add(rule);
       }
     }

@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.oci;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.ContainerSettings;
+import dev.skein.model.ContainerSettingRules;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DeviceMapping;
 import dev.skein.proto.v1.Ulimit;
@@ -65,7 +65,7 @@ public final class SecurityProfile {
     HostCapabilities.THERMAL_COUNTERS.forEach(linux.getAsJsonArray("maskedPaths")::add);
     var capabilities = capabilities(container);
     for (var set : List.of("bounding", "effective", "permitted")) {
-      process.getAsJsonObject("capabilities").add(set, OciJson.array(capabilities));
+      process.getAsJsonObject("capabilities").add(set, RuntimeSpecJson.array(capabilities));
     }
     var privileges = container.getPrivileges();
     process.addProperty("noNewPrivileges", privileges.getNoNewPrivileges());
@@ -108,7 +108,7 @@ public final class SecurityProfile {
     linux.remove("maskedPaths");
     linux.remove("readonlyPaths");
     for (var target : List.of("/sys", "/sys/fs/cgroup")) {
-      OciJson.mountOptions(spec, target).remove(new JsonPrimitive("ro"));
+      RuntimeSpecJson.mountOptions(spec, target).remove(new JsonPrimitive("ro"));
     }
     for (var entry : Objects.requireNonNull(Path.of("/dev").toFile().listFiles())) {
       if (OWN_DEVICES.contains(entry.getName())) {
@@ -135,18 +135,18 @@ public final class SecurityProfile {
       return new TreeSet<>(HostCapabilities.CAPABILITIES);
     }
     var added =
-        container.getCapabilityAddList().stream().map(ContainerSettings::capability).toList();
+        container.getCapabilityAddList().stream().map(ContainerSettingRules::capability).toList();
     var dropped =
-        container.getCapabilityDropList().stream().map(ContainerSettings::capability).toList();
+        container.getCapabilityDropList().stream().map(ContainerSettingRules::capability).toList();
     var result = new TreeSet<String>();
-    if (added.contains(ContainerSettings.ALL)) {
+    if (added.contains(ContainerSettingRules.ALL)) {
       result.addAll(HostCapabilities.CAPABILITIES);
-    } else if (!dropped.contains(ContainerSettings.ALL)) {
+    } else if (!dropped.contains(ContainerSettingRules.ALL)) {
       result.addAll(CAPABILITIES);
     }
     result.removeAll(dropped);
     result.addAll(added);
-    result.remove(ContainerSettings.ALL);
+    result.remove(ContainerSettingRules.ALL);
     return result;
   }
 

@@ -201,7 +201,7 @@ public final class TaskMounts {
     json.addProperty("destination", mount.target().toString());
     json.addProperty("type", mount.source().type());
     json.addProperty("source", mount.source().device());
-    json.add("options", OciJson.array(mount.source().options()));
+    json.add("options", RuntimeSpecJson.array(mount.source().options()));
     return json;
   }
 

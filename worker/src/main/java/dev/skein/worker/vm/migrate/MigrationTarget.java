@@ -9,7 +9,7 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeRequest;
-import dev.skein.worker.agent.effect.MigratingTask;
+import dev.skein.worker.agent.effect.IncomingVmTask;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.vm.RunningVm;
@@ -56,7 +56,7 @@ final class MigrationTarget implements AutoCloseable {
   void receive(Path staging, Consumer<VolumeProgress> progress)
       throws IOException, RuntimeRejection, InterruptedException {
     var id = order.getJob().getTaskId();
-    var task = MigratingTask.of(order, parts.hostname());
+    var task = IncomingVmTask.of(order, parts.hostname());
     var fetched =
         parts
             .vms()

@@ -13,7 +13,7 @@ import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.SystemContainer.Layout;
-import dev.skein.worker.runtime.oci.OciJson;
+import dev.skein.worker.runtime.oci.RuntimeSpecJson;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -97,13 +97,14 @@ class SystemContainerTest {
     var spec = oci(Layout.UNIFIED);
     assertThat(spec.getAsJsonObject("linux").get("cgroupsPath").getAsString())
         .isEqualTo("/skein/d/old/system");
-    assertThat(OciJson.mountOptions(spec, "/sys/fs/cgroup").toString()).doesNotContain("\"ro\"");
+    assertThat(RuntimeSpecJson.mountOptions(spec, "/sys/fs/cgroup").toString())
+        .doesNotContain("\"ro\"");
   }
 
   @Test
   void onVersion1OnlyTheHierarchyWithoutControllersIsWritable() throws Exception {
     var spec = oci(Layout.NAMED);
-    assertThat(OciJson.mountOptions(spec, "/sys/fs/cgroup").toString()).contains("\"ro\"");
+    assertThat(RuntimeSpecJson.mountOptions(spec, "/sys/fs/cgroup").toString()).contains("\"ro\"");
     assertThat(spec.getAsJsonArray("mounts").asList().getLast().toString())
         .contains("\"source\":\"/sys/fs/cgroup/systemd/skein/d/old\"")
         .doesNotContain("\"ro\"");

@@ -45,9 +45,9 @@ import org.slf4j.LoggerFactory;
 /// Does for tasks what their machines ask: everything here may block, runs on threads of the
 /// executor's, and answers with an event. Thread-safe; at most one operation of a task at a time,
 /// which is the machine's promise.
-public final class TaskRunner {
+public final class TaskEffectExecutor {
 
-  private static final Logger LOG = LoggerFactory.getLogger(TaskRunner.class);
+  private static final Logger LOG = LoggerFactory.getLogger(TaskEffectExecutor.class);
 
   /// Tasks that are ending at once. Each costs the processors something, and thousands that end at
   /// the same moment would keep a leader from leading.
@@ -93,7 +93,7 @@ public final class TaskRunner {
   /// @param tasks the tasks as they are now, by id
   /// @param runtimes by the name that a task template uses
   /// @param events takes what happened to a task, on any thread
-  public TaskRunner(
+  public TaskEffectExecutor(
       Function<String, @Nullable WorkerTask> tasks,
       Map<String, TaskRuntime> runtimes,
       TaskNetwork network,

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 
 /// What a container's settings mean, and which are valid; [Mounts] does the same for its mounts.
 /// Invalid ones throw [IllegalArgumentException] with a message for the user.
-public final class ContainerSettings {
+public final class ContainerSettingRules {
 
   /// Stands for every capability.
   public static final String ALL = "ALL";
@@ -48,7 +48,7 @@ public final class ContainerSettings {
               CHECKPOINT_RESTORE
               """)
           .stream()
-          .map(ContainerSettings::capability)
+          .map(ContainerSettingRules::capability)
           .toList();
 
   private static final List<String> ULIMITS =
@@ -68,7 +68,7 @@ public final class ContainerSettings {
 
   private static final Pattern JSON_PLACE = Pattern.compile(" at line \\d+ column \\d+");
 
-  private ContainerSettings() {}
+  private ContainerSettingRules() {}
 
   private static List<String> words(String text) {
     return List.of(text.strip().split("\\s+", -1));
@@ -112,7 +112,7 @@ public final class ContainerSettings {
   /// Checks the settings that only containers have, apart from mounts.
   public static void check(ContainerSpec spec, DriverConfig logDriver) {
     Stream.concat(spec.getCapabilityAddList().stream(), spec.getCapabilityDropList().stream())
-        .map(ContainerSettings::capability)
+        .map(ContainerSettingRules::capability)
         .forEach(
             name ->
                 require(
@@ -133,7 +133,7 @@ public final class ContainerSettings {
     checkNames(spec);
     checkUlimits(spec.getUlimitsList());
     checkPrivileges(spec.getPrivileges());
-    spec.getDevicesList().forEach(ContainerSettings::checkDevice);
+    spec.getDevicesList().forEach(ContainerSettingRules::checkDevice);
     var _ = logFileBytes(logDriver);
     var _ = logFiles(logDriver);
   }

@@ -11,12 +11,12 @@ import java.util.Collection;
 import java.util.Objects;
 
 /// The fixed parts and JSON builders of OCI runtime specs.
-public final class OciJson {
+public final class RuntimeSpecJson {
 
   private static final JsonObject FIXED =
       JsonParser.parseString(resource("container.json")).getAsJsonObject();
 
-  private OciJson() {}
+  private RuntimeSpecJson() {}
 
   /// A new specification with the parts that never vary.
   public static JsonObject base() {
@@ -41,7 +41,7 @@ public final class OciJson {
   }
 
   static String resource(String name) {
-    try (var source = Objects.requireNonNull(OciJson.class.getResourceAsStream(name))) {
+    try (var source = Objects.requireNonNull(RuntimeSpecJson.class.getResourceAsStream(name))) {
       return new String(source.readAllBytes(), StandardCharsets.UTF_8);
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -10,10 +10,10 @@ import java.time.Duration;
 import java.util.List;
 
 /// Another program empties the routing mesh's nftables table, as a firewall does when it reloads.
-final class MeshFault {
+final class MeshRulesFlushFault {
   private static final Duration SOON = Duration.ofMinutes(2);
 
-  private MeshFault() {}
+  private MeshRulesFlushFault() {}
 
   static Fault fault() {
     return new Fault(
@@ -26,7 +26,7 @@ final class MeshFault {
         List.of(FaultRequirement.LAB, FaultRequirement.FILTER),
         false,
         List.of(new Fault.Option("port", "8098", "[1-9][0-9]{0,4}", "a free port to publish")),
-        MeshFault::flush);
+        MeshRulesFlushFault::flush);
   }
 
   private static Injection flush(FaultTarget target) throws IOException {

@@ -7,9 +7,9 @@ import java.util.List;
 
 /// All namespaces of a machine share one table for ARP and one for NDP, of 1,024 entries by
 /// default. Thirty tasks that call each other fill that, and the kernel then drops packets.
-public final class NeighbourTable {
+public final class NeighbourTableLimits {
 
-  private NeighbourTable() {}
+  private NeighbourTableLimits() {}
 
   /// Raises the limits to those that Docker sets, and never lowers them. Only the machine's first
   /// namespace has these settings; in others nothing happens.

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /// A container's settings, as its program sees them on a real containerd.
 @Tag("root")
-class ContainerSettingsTest {
+class ContainerSettingRulesTest {
   // Null without root.
   private static ContainerLab lab;
 

@@ -12,12 +12,12 @@ import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 
 /// The machine of a migration's order as the target's agent will have it after the switch. Pure.
-public record MigratingTask(WorkerTask task, TaskSpec spec, AttachRequest network) {
+public record IncomingVmTask(WorkerTask task, TaskSpec spec, AttachRequest network) {
 
   /// Takes the hardware that the machine has, and not what this node would choose.
   ///
   /// @param hostname the node's
-  public static MigratingTask of(VolumeOrder order, String hostname) throws RuntimeRejection {
+  public static IncomingVmTask of(VolumeOrder order, String hostname) throws RuntimeRejection {
     var jobId = order.getJob().getId();
     var status = order.getTask().getStatus();
     var assigned =
@@ -28,7 +28,7 @@ public record MigratingTask(WorkerTask task, TaskSpec spec, AttachRequest networ
             .addAllPorts(order.getTaskPortsList());
     assigned.getSpecBuilder().getVmBuilder().mergeFrom(status.getVm().getHardware());
     var task = WorkerTask.idle(assigned.build(), status, TaskState.TASK_STATE_RUNNING);
-    return new MigratingTask(
+    return new IncomingVmTask(
         task,
         TaskSpecs.of(task, RuntimeKind.VM, hostname),
         TaskSpecs.attachRequest(task, RuntimeKind.VM).arriving(jobId, order.getSourceDataAddr()));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.query.ClusterMetrics;
-import dev.skein.manager.route.query.RouteProblems.Problem;
+import dev.skein.manager.route.query.RouteDiagnosis.Problem;
 import dev.skein.manager.route.state.CertificateStatus.Health;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.ManagerChannels;
@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class RouteProblemsTest {
+class RouteDiagnosisTest {
   private static final Instant NOW = Instant.parse("2027-01-01T00:00:00Z");
   private static final String HOST = "shop.example.com";
 
@@ -112,7 +112,7 @@ class RouteProblemsTest {
 
   private List<Problem> problems() {
     var routes = ClusterRoutes.all(store.state()).stream().map(ClusterRoutes.Entry::route).toList();
-    return RouteProblems.of(store.state(), routes, NOW);
+    return RouteDiagnosis.of(store.state(), routes, NOW);
   }
 
   private String column() {
@@ -183,7 +183,7 @@ class RouteProblemsTest {
     route(RouteTls.ROUTE_TLS_ACME);
     store(failed(interim(), "100%s\nwrong"));
     var shop = requireNonNull(store.state().service("shop"));
-    assertThat(RouteProblems.sentences(store.state(), shop, NOW))
+    assertThat(RouteDiagnosis.sentences(store.state(), shop, NOW))
         .containsExactly(
             "Routes: shop.example.com has no certificate from the CA: 100%s\\nwrong; the next try"
                 + " is at 2027-01-01T00:01:00Z.");

@@ -22,12 +22,12 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /// Says why routes are not served, or have no certificate that lasts. Pure.
-public final class RouteProblems {
+public final class RouteDiagnosis {
   /// The maximum number of nodes, and of certificates, that are explained. The rest are only
   /// counted.
   private static final int SHOWN_MAX = 10;
 
-  private RouteProblems() {}
+  private RouteDiagnosis() {}
 
   /// A problem, in one line without a final period.
   public record Problem(Health health, String text) {}

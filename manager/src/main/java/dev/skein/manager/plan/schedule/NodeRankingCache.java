@@ -11,12 +11,12 @@ import java.util.Map;
 /// All nodes in one order that all services share: by their use alone. Little changes from one
 /// service to the next, so that sorting again takes one pass. A cache: the order does not depend on
 /// earlier ones. Owned by the planning thread.
-final class NodeOrder {
+final class NodeRankingCache {
   private final PersistentMap<Node> nodes;
   private final List<RankedNode> candidates = new ArrayList<>();
   private final Map<List<String>, List<List<String>>> places = new HashMap<>();
 
-  NodeOrder(PersistentMap<Node> nodes, ClusterOccupancy occupancy) {
+  NodeRankingCache(PersistentMap<Node> nodes, ClusterOccupancy occupancy) {
     this.nodes = nodes;
     for (var node : nodes.values()) {
       candidates.add(new RankedNode(node, occupancy.of(node.getId()), candidates.size()));

@@ -33,7 +33,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Checks this host's disks, its open files, and the abilities of its kernel and containerd.
-final class HostChecks {
+final class DoctorHostChecks {
   private static final long MIB = 1 << 20;
   private static final long FREE_BYTES_MIN = 64 * MIB;
   private static final int USED_PERCENT_WARNING = 90;
@@ -51,7 +51,7 @@ final class HostChecks {
   private static final int BLOCK_BYTES = 4096;
   private static final int NAMES_MAX = 5;
 
-  private HostChecks() {}
+  private DoctorHostChecks() {}
 
   static Finding space(Path root) throws IOException {
     var disk = Files.getFileStore(root);

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(180)
-final class TaskRunnerTest {
+final class TaskEffectExecutorTest {
 
   private static final int EXTRA = 20;
   private static final Duration NEVER = Duration.ofDays(1);
@@ -79,8 +79,8 @@ final class TaskRunnerTest {
     }
   }
 
-  private TaskRunner runner(Executor blocking, Duration operation, Duration stop) {
-    return new TaskRunner(
+  private TaskEffectExecutor runner(Executor blocking, Duration operation, Duration stop) {
+    return new TaskEffectExecutor(
         tasks::get,
         Map.of("process", new SlowRuntime()),
         new Lab.SimulatedPorts(),
@@ -89,7 +89,7 @@ final class TaskRunnerTest {
         new HealthProber("127.0.0.1", _ -> Optional.empty(), System::nanoTime),
         new TaskSecrets(new TmpfsDirectories("runner-test")),
         MigrationTracker.NONE,
-        new TaskRunner.Timeouts(operation, stop),
+        new TaskEffectExecutor.Timeouts(operation, stop),
         (id, event) -> {
           events.put(id, event);
           told.release();
@@ -155,28 +155,28 @@ final class TaskRunnerTest {
   void aCrowdIsStoppedAFewAtATime() throws Exception {
     try (var blocking = Executors.newVirtualThreadPerTaskExecutor()) {
       var runner = runner(blocking, NEVER, NEVER);
-      for (var i = 0; i < TaskRunner.STOPS_MAX + EXTRA; i++) {
+      for (var i = 0; i < TaskEffectExecutor.STOPS_MAX + EXTRA; i++) {
         runner.run(put("task-" + i), TaskEffect.STOP);
       }
       for (var i = 0; i < EXTRA; i++) {
         begun.acquire();
-        assertThat(stopping).hasSizeLessThanOrEqualTo(TaskRunner.STOPS_MAX);
+        assertThat(stopping).hasSizeLessThanOrEqualTo(TaskEffectExecutor.STOPS_MAX);
         stopping.take().complete(TaskExit.of(0, false, Instant.EPOCH));
       }
-      begun.acquire(TaskRunner.STOPS_MAX);
+      begun.acquire(TaskEffectExecutor.STOPS_MAX);
       stopping.forEach(each -> each.complete(TaskExit.of(0, false, Instant.EPOCH)));
     }
-    assertThat(events).hasSize(TaskRunner.STOPS_MAX + EXTRA);
+    assertThat(events).hasSize(TaskEffectExecutor.STOPS_MAX + EXTRA);
   }
 
   @Test
   void tasksThatEndSlowlyLetOthersBeStopped() throws Exception {
     try (var blocking = Executors.newVirtualThreadPerTaskExecutor()) {
       var runner = runner(blocking, NEVER, AT_ONCE);
-      for (var i = 0; i < TaskRunner.STOPS_MAX + EXTRA; i++) {
+      for (var i = 0; i < TaskEffectExecutor.STOPS_MAX + EXTRA; i++) {
         runner.run(put("task-" + i), TaskEffect.STOP);
       }
-      begun.acquire(TaskRunner.STOPS_MAX + EXTRA);
+      begun.acquire(TaskEffectExecutor.STOPS_MAX + EXTRA);
       assertThat(events).isEmpty();
     }
   }

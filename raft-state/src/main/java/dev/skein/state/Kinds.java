@@ -3,6 +3,7 @@ package dev.skein.state;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import dev.skein.model.FileReference;
+import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
@@ -10,6 +11,7 @@ import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Object;
+import dev.skein.proto.v1.ProblemRecord;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
@@ -61,6 +63,12 @@ public final class Kinds {
   public static final Kind<Repository> REPOSITORY =
       new NamedKind<>(Repository.getDefaultInstance(), StateLimits.OBJECTS);
 
+  public static final Kind<AlertChannel> ALERT_CHANNEL =
+      new NamedKind<>(AlertChannel.getDefaultInstance(), StateLimits.ALERT_CHANNELS);
+
+  public static final Kind<ProblemRecord> PROBLEM_RECORD =
+      new Kind<>(ProblemRecord.getDefaultInstance(), 1);
+
   /// In snapshot order: objects come after those they refer to.
   public static final List<Kind<?>> ALL =
       withTheOthers(
@@ -79,7 +87,9 @@ public final class Kinds {
               USER,
               TOKEN,
               REPOSITORY,
-              VOLUME_JOB));
+              VOLUME_JOB,
+              ALERT_CHANNEL,
+              PROBLEM_RECORD));
 
   /// Ordered by number, from 1 without gaps.
   static final List<Kind<?>> NUMBERED =

@@ -33,6 +33,8 @@ public final class StateLimits {
   /// Has room for one for each route, and for those that are kept for routes that may return.
   public static final int CERTIFICATES = 2 * ROUTES;
 
+  public static final int ALERT_CHANNELS = 32;
+
   /// Objects of any other kind.
   public static final int OBJECTS = 4_096;
 

@@ -5,12 +5,15 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +28,16 @@ public final class DaemonPriority {
   private static final int FIRST = -10;
 
   private static final int ORDINARY = 0;
+
+  /// Each step of `nice` takes a fifth of the weight: three leave a half, and eight a sixth.
+  private static final int SECOND_STEPS = 3;
+
+  private static final int TASK_STEPS = 8;
+
+  /// Without root, a machine changes the priority of only ten sessions a second.
+  private static final Duration SESSION_PAUSE = Duration.ofMillis(100);
+
+  private static final int SESSION_ATTEMPTS = 600;
 
   private static final Logger LOG = LoggerFactory.getLogger(DaemonPriority.class);
 
@@ -108,8 +121,48 @@ public final class DaemonPriority {
     return Libc.attempt("setpriority", PRIO_PROCESS, thread, nice) == 0;
   }
 
-  /// Whether [#start] gives a process less priority than this one has.
-  public static boolean isRaised() {
-    return raised;
+  /// The words before a command for [#start] that give it half the weight of the daemon's threads,
+  /// which is at least three times that of a task's.
+  public static List<String> beforeTasks() throws IOException {
+    return nice(raised ? FIRST + SECOND_STEPS : SECOND_STEPS);
+  }
+
+  /// The words before the command of a task without a cgroup. A daemon that may not put itself
+  /// first puts its tasks last.
+  public static List<String> asTask() throws IOException {
+    return raised ? List.of() : nice(TASK_STEPS);
+  }
+
+  private static List<String> nice(int steps) throws IOException {
+    return List.of(Programs.require("nice"), "-n" + steps);
+  }
+
+  /// Lowers the priority of the session that a task without a cgroup is about to begin. A kernel
+  /// with autogroups shares the processors between sessions first, whatever their processes'
+  /// priorities are. Does not block.
+  public static void lowerSession(ProcessId leader) {
+    var autogroup = Path.of("/proc/" + leader.pid(), "autogroup");
+    Thread.startVirtualThread(
+        () -> {
+          for (int left = SESSION_ATTEMPTS; left > 0; left--) {
+            LockSupport.parkNanos(SESSION_PAUSE.toNanos());
+            if (!ProcFs.alive(leader) || !Files.exists(autogroup) || lower(leader, autogroup)) {
+              return;
+            }
+          }
+        });
+  }
+
+  private static boolean lower(ProcessId leader, Path autogroup) {
+    if (ProcFs.stat(leader.pid()).filter(stat -> stat.session() == leader.pid()).isEmpty()) {
+      return false;
+    }
+    try {
+      Files.writeString(autogroup, Integer.toString(TASK_STEPS), StandardOpenOption.WRITE);
+      return true;
+    } catch (IOException e) {
+      LOG.trace("the session of {} keeps its priority for now", leader, e);
+      return false;
+    }
   }
 }

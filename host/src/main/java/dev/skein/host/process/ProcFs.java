@@ -1,6 +1,7 @@
 package dev.skein.host.process;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -35,8 +36,23 @@ public final class ProcFs {
 
   /// The process with this number, dead or alive, if there is one.
   public static Optional<ProcessStat> stat(long pid) {
+    return stat(PROC.resolve(Long.toString(pid)));
+  }
+
+  /// Whether a thread of the process runs, or waits for a processor or a disk.
+  static boolean isBusy(long pid) {
+    try (var threads = Files.list(PROC.resolve(pid + "/task"))) {
+      return threads
+          .flatMap(thread -> stat(thread).stream())
+          .anyMatch(thread -> thread.state() == 'R' || thread.state() == 'D');
+    } catch (IOException | UncheckedIOException ended) {
+      return false;
+    }
+  }
+
+  private static Optional<ProcessStat> stat(Path directory) {
     try {
-      var bytes = Files.readAllBytes(PROC.resolve(pid + "/stat"));
+      var bytes = Files.readAllBytes(directory.resolve("stat"));
       return Optional.of(ProcessStat.parse(new String(bytes, StandardCharsets.ISO_8859_1)));
     } catch (IOException e) {
       return Optional.empty();

@@ -79,8 +79,7 @@ public record ProxyCommand(
     Files.setPosixFilePermissions(directory.path(), PosixFilePermissions.fromString("rwx------"));
     // These two are settings of a thread, so the JVM can't make them for itself.
     var setpriv = List.of(Programs.require("setpriv"), "--no-new-privs", "--inh-caps=-all");
-    var nice =
-        DaemonPriority.isRaised() ? List.<String>of() : List.of(Programs.require("nice"), "-n3");
+    var nice = DaemonPriority.beforeTasks();
     var arguments =
         List.of(
             MAIN,

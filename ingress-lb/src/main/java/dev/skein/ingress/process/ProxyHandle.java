@@ -4,6 +4,7 @@ import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
+import dev.skein.host.process.StallDetector;
 import dev.skein.proto.v1.ProxyHello;
 import dev.skein.proto.v1.ProxyOrder;
 import dev.skein.proto.v1.ProxyReport;
@@ -34,11 +35,20 @@ final class ProxyHandle {
   private static final Duration CONNECT_PAUSE = Duration.ofMillis(10);
   private static final int OUTPUT_BYTES_MAX = 400;
 
-  /// How many ticks a proxy may take to answer, and a new proxy to start. The unit is ticks, so
-  /// that the time for which the host was suspended does not count.
-  private static final int ANSWER_TICKS = 15;
+  /// How long a proxy may be idle while it owes an answer, and a new proxy while it starts. Time is
+  /// counted in ticks, so that the time for which the host was suspended does not count.
+  private static final Duration ANSWER_IDLE_MAX = Duration.ofSeconds(15);
 
-  private static final int START_TICKS = 60;
+  private static final Duration START_IDLE_MAX = Duration.ofSeconds(60);
+
+  /// The processor time that a proxy may use without an answer. A start takes about two seconds.
+  private static final Duration PROCESSOR_TIME_MAX = Duration.ofSeconds(60);
+
+  /// A proxy that owes this many answers gets no further updates, and later the whole table.
+  private static final int UNANSWERED_MAX = 64;
+
+  /// A proxy that owes an answer for this many ticks does not count as serving.
+  private static final int SILENT_TICKS_MAX = 5;
 
   /// The names of the sockets on which the proxy accepts.
   final Set<String> sockets = new HashSet<>();
@@ -49,8 +59,8 @@ final class ProxyHandle {
   ProxyStats stats = ProxyStats.getDefaultInstance();
   boolean retiring;
 
-  /// Whether this daemon has sent the proxy the whole table, and whether the proxy has confirmed
-  /// it.
+  /// Whether this daemon has sent the proxy the whole table and all updates since, and whether the
+  /// proxy has ever confirmed a table.
   boolean informed;
 
   boolean serving;
@@ -59,6 +69,8 @@ final class ProxyHandle {
   private final boolean adopted;
   private final Queue<CompletableFuture<Void>> unanswered = new ArrayDeque<>();
   private int silentTicks;
+  private @Nullable StallDetector stall;
+  private volatile @Nullable String killedBecause;
   private volatile @Nullable ProcessId process;
   private volatile @Nullable ProxyControlSocket control;
   private volatile boolean released;
@@ -89,7 +101,7 @@ final class ProxyHandle {
       }
       return;
     } catch (IOException | RuntimeException e) {
-      why = lastWords(e);
+      why = Objects.requireNonNullElseGet(killedBecause, () -> lastWords(e));
     }
     if (!released) {
       // The proxy may still be alive, and must not serve an outdated table.
@@ -158,17 +170,35 @@ final class ProxyHandle {
 
   void answered() {
     silentTicks = 0;
+    stall = null;
     unanswered.remove().complete(null);
   }
 
-  /// Pings the proxy, or kills a proxy that does not respond.
+  /// Whether the proxy can be given an order that may also wait or be left out.
+  boolean hasRoom() {
+    return hello != null && unanswered.size() < UNANSWERED_MAX;
+  }
+
+  boolean isSilent() {
+    return silentTicks >= SILENT_TICKS_MAX;
+  }
+
+  /// Pings the proxy, or kills a proxy that hangs. A proxy that is only slow is left alone.
   void tick() {
+    var id = process;
     if (hello != null && unanswered.isEmpty()) {
-      silentTicks = 0;
       var _ = order(ProxyOrder.newBuilder());
-    } else if (++silentTicks == (adopted || serving ? ANSWER_TICKS : START_TICKS)) {
-      log.warn("the HTTP proxy does not answer: killing it");
-      kill();
+    } else if (id != null && killedBecause == null) {
+      silentTicks++;
+      if (stall == null) {
+        var idleMax = adopted || serving ? ANSWER_IDLE_MAX : START_IDLE_MAX;
+        stall = new StallDetector(ProxySupervisor.TICK, idleMax, PROCESSOR_TIME_MAX);
+      }
+      var exceeded = stall.look(id.pid());
+      if (exceeded.isPresent()) {
+        killedBecause = "it was killed, because it does not answer and " + exceeded.get();
+        kill();
+      }
     }
   }
 

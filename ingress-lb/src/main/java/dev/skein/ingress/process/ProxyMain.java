@@ -58,6 +58,9 @@ public final class ProxyMain {
   /// Whether a daemon has left since the last look of [#watch].
   private final AtomicBoolean visited = new AtomicBoolean(true);
 
+  /// Set before the greeting, which takes many seconds on a busy machine.
+  private volatile boolean connected;
+
   private volatile @Nullable CompletableFuture<Void> retired;
 
   private ProxyMain(HttpProxy proxy, ProxyReports reports, String build) {
@@ -94,6 +97,7 @@ public final class ProxyMain {
     Thread.ofPlatform().name("proxy-watch").daemon().start(() -> main.watch(journal));
     while (true) {
       try (var daemon = ProxyControlSocket.accept(server)) {
+        main.connected = true;
         main.obey(daemon);
       } catch (IOException e) {
         log.debug("the daemon has gone", e);
@@ -101,6 +105,7 @@ public final class ProxyMain {
         LockSupport.parkNanos(WATCH_PERIOD.toNanos() / 100);
       } finally {
         main.visited.set(true);
+        main.connected = false;
         reports.hungUp();
       }
     }
@@ -187,7 +192,7 @@ public final class ProxyMain {
     for (int looks = 0; looks < DESERTED_LOOKS; ) {
       LockSupport.parkNanos(WATCH_PERIOD.toNanos());
       long changed = lastChange(journal);
-      boolean alone = !reports.hasDaemon() && !visited.getAndSet(false);
+      boolean alone = !connected && !visited.getAndSet(false);
       known = alone ? known : changed;
       boolean useless = sockets.isEmpty() && retired == null;
       looks = alone && (useless || changed != known || changed == 0) ? looks + 1 : 0;

@@ -50,10 +50,6 @@ final class ProxyReports extends Handler implements HttpProxy.Listener {
     daemon = null;
   }
 
-  synchronized boolean hasDaemon() {
-    return daemon != null;
-  }
-
   /// Forgets the tasks that drain no more.
   synchronized void follow(MeshUpdate update) {
     services.apply(update);

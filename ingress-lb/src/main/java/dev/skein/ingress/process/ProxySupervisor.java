@@ -19,6 +19,8 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -35,7 +37,7 @@ import org.slf4j.LoggerFactory;
 /// Thread-safe. Only [#awaitAdoption], [#stats] and [#end] wait for a proxy, and not for long.
 public final class ProxySupervisor {
   private static final Logger log = LoggerFactory.getLogger(ProxySupervisor.class);
-  private static final Duration TICK = Duration.ofSeconds(1);
+  static final Duration TICK = Duration.ofSeconds(1);
   private static final Duration PATIENCE = Duration.ofSeconds(2);
 
   /// The longest pause between two starts. A proxy that lives this long ends a series of crashes.
@@ -75,7 +77,14 @@ public final class ProxySupervisor {
   private int crashes;
   private int ticksSinceCrash;
   private @Nullable String failure;
+  private int unservedTicks;
   private boolean closed;
+
+  /// A time in which no proxy serves, although the node has a route or an HTTP port.
+  ///
+  /// @param cause a clause for users, such as "the HTTP proxy is still starting"
+  /// @param lasted in whole seconds; it goes on through a series of failed starts
+  public record Outage(String cause, Duration lasted) {}
 
   /// Begins to adopt the proxies that run. The listeners are those of `IngressMesh`.
   ///
@@ -175,6 +184,7 @@ public final class ProxySupervisor {
 
   private void send(ProxyUpdate.Builder update) {
     for (var link : links) {
+      link.informed &= link.hasRoom();
       if (link.informed) {
         var _ = link.order(ProxyOrder.newBuilder().setUpdate(update));
       }
@@ -193,7 +203,7 @@ public final class ProxySupervisor {
   /// crash.
   private void confirm() {
     var some = List.copyOf(unconfirmed);
-    if (some.isEmpty()) {
+    if (some.isEmpty() || links.stream().anyMatch(ProxySupervisor::isBehind)) {
       return;
     }
     var answers =
@@ -204,6 +214,10 @@ public final class ProxySupervisor {
     if (answers.length > 0 || lent.isEmpty() || closed) {
       var _ = CompletableFuture.allOf(answers).thenRun(() -> confirmed(some));
     }
+  }
+
+  private static boolean isBehind(ProxyHandle link) {
+    return !link.retiring && (link.informed ? !link.hasRoom() : link.serving);
   }
 
   private synchronized void confirmed(List<Runnable> some) {
@@ -236,11 +250,25 @@ public final class ProxySupervisor {
     return command == null ? "this mesh has no HTTP proxy" : failure;
   }
 
+  /// Returns why no proxy serves, if one is needed. An ordinary start is an outage of seconds.
+  public synchronized Optional<Outage> outage() {
+    var active = links.stream().filter(link -> !link.retiring).toList();
+    if (lent.isEmpty() || active.stream().anyMatch(link -> link.serving && !link.isSilent())) {
+      return Optional.empty();
+    }
+    var cause =
+        active.stream().anyMatch(link -> link.serving)
+            ? "the HTTP proxy does not answer"
+            : Objects.requireNonNullElse(failure(), "the HTTP proxy is still starting");
+    return Optional.of(new Outage(cause, TICK.multipliedBy(unservedTicks)));
+  }
+
   /// The counters of all proxies since this daemon started.
   public ProxyStats stats() {
     List<CompletableFuture<Void>> answers;
     synchronized (this) {
-      answers = greeted().map(link -> link.order(ProxyOrder.newBuilder().setCount(true))).toList();
+      var count = ProxyOrder.newBuilder().setCount(true);
+      answers = links.stream().filter(ProxyHandle::hasRoom).map(link -> link.order(count)).toList();
     }
     await(answers);
     var sum = new ProxyStatsSum();
@@ -267,7 +295,7 @@ public final class ProxySupervisor {
     }
     var current = greeted().filter(this::isCurrent).findFirst().orElse(null);
     boolean unneeded = settled && services.all().isEmpty();
-    for (var link : greeted().toList()) {
+    for (var link : links.stream().filter(ProxyHandle::hasRoom).toList()) {
       inform(link);
       if (!link.retiring && (unneeded || (current != null && current.serving && link != current))) {
         link.retiring = true;
@@ -335,6 +363,7 @@ public final class ProxySupervisor {
 
   private synchronized boolean tick() {
     links.forEach(ProxyHandle::tick);
+    unservedTicks = outage().isPresent() ? unservedTicks + 1 : 0;
     ticksSinceCrash++;
     if (ticksSinceCrash > pauseTicks() + CALM_TICKS) {
       crashes = 0;
@@ -366,7 +395,8 @@ public final class ProxySupervisor {
     report.getWaitingList().forEach(waiting);
     if (report.getDone()) {
       link.answered();
-    } else {
+    }
+    if (!report.getDone() || !link.informed) {
       reconcile();
     }
   }

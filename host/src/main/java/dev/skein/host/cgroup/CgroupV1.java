@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
 /// task.
 ///
 /// Joining a cgroup takes the kernel some milliseconds, so a task joins only the freezer, which is
-/// needed to kill it, CPU accounting, and the controllers of its limits.
+/// needed to kill it, CPU accounting, and the controllers of its limits. It also joins the CPU
+/// controller, so that all tasks together have one share of a busy processor.
 final class CgroupV1 implements ProcessContainment {
 
   /// The freezer lists a task's processes.
@@ -73,7 +74,7 @@ final class CgroupV1 implements ProcessContainment {
 
   @Override
   public List<Path> create(String taskId, CgroupLimits limits) throws IOException {
-    var directories = joined(taskId, limits);
+    var directories = wanted(taskId, limits);
     for (var directory : directories) {
       CgroupDirectories.make(directory);
     }
@@ -83,10 +84,12 @@ final class CgroupV1 implements ProcessContainment {
 
   @Override
   public List<Path> joined(String taskId, CgroupLimits limits) {
-    var wanted = new ArrayList<>(List.of(FREEZER, CPU_ACCOUNTING));
-    if (limits.nanoCpus() > 0) {
-      wanted.add(CPU);
-    }
+    // A task of an earlier release has joined the CPU controller only if it has a limit.
+    return wanted(taskId, limits).stream().filter(Files::isDirectory).toList();
+  }
+
+  private List<Path> wanted(String taskId, CgroupLimits limits) {
+    var wanted = new ArrayList<>(List.of(FREEZER, CPU_ACCOUNTING, CPU));
     if (limits.memoryBytes() > 0) {
       wanted.add(MEMORY);
     }

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /// Reads `/proc`. A process may end between any two reads, so results may be empty.
 public final class ProcFs {
@@ -39,14 +40,15 @@ public final class ProcFs {
     return stat(PROC.resolve(Long.toString(pid)));
   }
 
-  /// Whether a thread of the process runs, or waits for a processor or a disk.
-  static boolean isBusy(long pid) {
+  /// The [ProcessStat#state] of each of a process's threads.
+  static String threadStates(long pid) {
     try (var threads = Files.list(PROC.resolve(pid + "/task"))) {
       return threads
           .flatMap(thread -> stat(thread).stream())
-          .anyMatch(thread -> thread.state() == 'R' || thread.state() == 'D');
+          .map(thread -> String.valueOf(thread.state()))
+          .collect(Collectors.joining());
     } catch (IOException | UncheckedIOException ended) {
-      return false;
+      return "";
     }
   }
 

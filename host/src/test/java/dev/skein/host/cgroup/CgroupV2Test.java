@@ -2,6 +2,7 @@ package dev.skein.host.cgroup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,6 +11,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -140,6 +142,22 @@ class CgroupV2Test {
     assertThat(List.of(v1.limitsSwap(), v2.limitsSwap())).containsOnly(true);
     v1.tidy();
     v2.tidy();
+  }
+
+  @Test
+  void v1GivesAllTasksOneShareOfTheProcessorAndAdoptsThoseOutsideIt() throws Exception {
+    var top = Files.createTempDirectory("cgroup");
+    var mounts =
+        Stream.of("freezer", "cpu").map(("cgroup " + top + "/%1$s cgroup rw,%1$s 0 0")::formatted);
+    var v1 = ContainmentDetector.v1(mounts.toList(), daemonId).orElseThrow();
+    var task = "skein/" + daemonId + "/task";
+    var both = List.of(top.resolve("freezer/" + task), top.resolve("cpu/" + task));
+    assertThat(v1.create("task", CgroupLimits.NONE)).isEqualTo(both);
+    assertThat(v1.joined("task", CgroupLimits.NONE)).isEqualTo(both);
+    Files.delete(both.getLast());
+    assertThat(v1.joined("task", CgroupLimits.NONE)).containsExactly(both.getFirst());
+    v1.tidy();
+    FileTree.delete(top);
   }
 
   @Test

@@ -192,9 +192,9 @@ final class ProxyHandle {
       silentTicks++;
       if (stall == null) {
         var idleMax = adopted || serving ? ANSWER_IDLE_MAX : START_IDLE_MAX;
-        stall = new StallDetector(ProxySupervisor.TICK, idleMax, PROCESSOR_TIME_MAX);
+        stall = new StallDetector(idleMax, PROCESSOR_TIME_MAX);
       }
-      var exceeded = stall.look(id.pid());
+      var exceeded = stall.look(id.pid(), ProxySupervisor.TICK);
       if (exceeded.isPresent()) {
         killedBecause = "it was killed, because it does not answer and " + exceeded.get();
         kill();

@@ -27,6 +27,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -34,8 +35,8 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/// The mesh as a proxy: listens on every published port and relays each client's bytes. It
-/// also binds the ports of the HTTP proxy, which is another process.
+/// The mesh as a proxy: listens on every published port and relays each client's bytes. It also
+/// binds the ports of the HTTP proxy, which is another process.
 ///
 /// Connections of a removed replica end once the clients have its last bytes. The event loops start
 /// with the first port. Thread-safe.
@@ -169,6 +170,11 @@ public final class ProxyMesh implements IngressMesh {
   @Override
   public ProxyStats httpStats() {
     return proxies.stats();
+  }
+
+  /// Returns why the HTTP proxy does not serve, if it is needed.
+  public Optional<ProxySupervisor.Outage> proxyOutage() {
+    return proxies.outage();
   }
 
   /// Sets the nodes that are probably dead. Their replicas get clients only when no other is left,

@@ -268,6 +268,34 @@ class ProxyProcessTest {
   }
 
   @Test
+  void aProxyThatFallsBehindIsReportedAndGetsTheWholeTableLater() throws Exception {
+    var mesh = daemon("");
+    mesh.route(routing()).get();
+    serve(mesh, service());
+    assertThat(mesh.proxyOutage()).isEmpty();
+    var proxy = directory.processes().getFirst();
+    Signals.send(proxy, Signal.STOP);
+    for (int i = 0; i < 1_000; i++) {
+      var changed = service();
+      changed.getRoutesBuilder(0).setHost("other%d.localhost".formatted(i));
+      mesh.apply(table(changed));
+    }
+    var last = service();
+    last.getRoutesBuilder(0).setAllowHttp(false);
+    mesh.apply(table(last));
+    var served = mesh.route(RoutingUpdate.getDefaultInstance());
+    Await.until("the silence is reported", () -> mesh.proxyOutage().isPresent());
+    assertThat(mesh.proxyOutage().orElseThrow().cause()).contains("does not answer");
+    assertThat(served).isNotDone();
+
+    Signals.send(proxy, Signal.CONT);
+    served.get(60, TimeUnit.SECONDS);
+    assertThat(get(httpPort, "/")).contains("https://" + HOST);
+    assertThat(mesh.proxyOutage()).isEmpty();
+    assertThat(directory.processes()).containsExactly(proxy);
+  }
+
+  @Test
   void aProxyThatHasNoSocketYetIsEndedToo() throws Exception {
     var pause = "-XX:+UnlockDiagnosticVMOptions -XX:+PauseAtStartup -XX:PauseAtStartupFile=";
     var mesh = daemon(pause + node.resolve("paused"));
@@ -277,6 +305,7 @@ class ProxyProcessTest {
     assertThat(proxies()).isEmpty();
     var starting = directory.withStarting();
     assertThat(starting).hasSize(1);
+    assertThat(mesh.proxyOutage().orElseThrow().cause()).contains("still starting");
 
     directory.endAll();
     assertThat(ProcFs.alive(starting.getFirst())).isFalse();
@@ -292,6 +321,7 @@ class ProxyProcessTest {
       assertThat(mesh.status().failed().values())
           .anyMatch(why -> why.contains("skein swarm update --http-port"))
           .anyMatch(why -> why.contains("keeps ending") && why.contains("NoSuchOption"));
+      assertThat(mesh.proxyOutage().orElseThrow().cause()).contains("NoSuchOption");
     }
   }
 

@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
 /// A connection to QEMU's monitor, which serves one client at a time. Thread-safe; calls block, and
 /// an interrupted caller leaves the connection usable.
 public final class Qmp implements AutoCloseable {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final int MESSAGE_BYTES_MAX = 4 << 20;
   private static final Gson GSON = new GsonBuilder().serializeNulls().create();
 

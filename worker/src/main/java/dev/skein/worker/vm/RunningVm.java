@@ -3,6 +3,7 @@ package dev.skein.worker.vm;
 import com.google.gson.JsonElement;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.process.Signal;
+import dev.skein.host.process.StallDetector;
 import dev.skein.proto.v1.VmStatus;
 import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RunningTask;
@@ -49,7 +50,9 @@ public final class RunningVm {
   /// [#exchange] as QEMU sees it.
   public static final Path EXCHANGE = Path.of("/run/exchange");
 
+  /// How long a starting QEMU may be idle, and how much processor time it may use.
   private static final Duration START_LIMIT = Duration.ofMinutes(2);
+
   private static final Duration CONNECT_AGAIN = Duration.ofMillis(5);
   private static final Duration RETRY = Duration.ofSeconds(5);
 
@@ -232,7 +235,8 @@ public final class RunningVm {
 
   /// Waits until QEMU has built the VM. Throws with QEMU's reason if it ends instead.
   void awaitMonitor() throws IOException {
-    for (var left = START_LIMIT.dividedBy(CONNECT_AGAIN); ; left--) {
+    var stall = new StallDetector(START_LIMIT, START_LIMIT);
+    while (true) {
       try {
         qmp();
         directory.sealSockets();
@@ -240,11 +244,13 @@ public final class RunningVm {
       } catch (IOException e) {
         if (!runs()) {
           throw new IOException(explain(process.exit().join()).message(), e);
-        } else if (left == 0
-            || closed
-            || e.getCause() instanceof TimeoutException
-            || e instanceof InterruptedIOException) {
+        } else if (closed || e instanceof InterruptedIOException) {
           throw e;
+        }
+        var waited = e.getCause() instanceof TimeoutException ? Qmp.PATIENCE : CONNECT_AGAIN;
+        var exceeded = stall.look(process.pid(), waited);
+        if (exceeded.isPresent()) {
+          throw new IOException("QEMU does not open its monitor, and " + exceeded.get(), e);
         }
         LockSupport.parkNanos(CONNECT_AGAIN.toNanos());
       }

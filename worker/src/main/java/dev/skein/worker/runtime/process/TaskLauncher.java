@@ -94,7 +94,7 @@ final class TaskLauncher {
   TaskDirectory.Started launch(
       TaskSpec spec, TaskDirectory directory, UserAccount account, List<Path> cgroups, Path workdir)
       throws IOException {
-    var command = new ArrayList<String>();
+    var command = new ArrayList<>(cgroups.isEmpty() ? DaemonPriority.asTask() : List.of());
     command.addAll(List.of(tools.shell().toString(), "-c", DETACH, tools.setsid().toString()));
     command.addAll(List.of(tools.shell().toString(), script.toString()));
     command.add(directory.path().toString());
@@ -103,7 +103,11 @@ final class TaskLauncher {
     command.add(workdir.toString());
     command.addAll(TaskNamespaces.enter(directory, tools.shell()));
     var builder = builder(command, environment(spec, account), account, spec.command(), false);
-    return await(DaemonPriority.start(builder), spec.id());
+    var started = await(DaemonPriority.start(builder), spec.id());
+    if (cgroups.isEmpty()) {
+      DaemonPriority.lowerSession(started.main());
+    }
+    return started;
   }
 
   /// Prepares a command in the context of a running task, as a child of the daemon in its own

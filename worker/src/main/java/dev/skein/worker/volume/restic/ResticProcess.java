@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
+import dev.skein.host.process.StallDetector;
 import dev.skein.model.GoDuration;
 import dev.skein.model.TextFile;
 import dev.skein.model.UserText;
@@ -106,20 +107,23 @@ final class ResticProcess {
 
   /// Waits for the end. restic does not run when this returns or throws.
   ///
-  /// @param patience how long restic may read nothing, since it waits for some servers for ever
+  /// @param patience how long restic may read nothing, since it waits for some servers for ever;
+  ///   the time in which it waits for a processor does not count
   <T> Result<T> await(Function<BufferedReader, T> reader, Duration patience, Watch watch)
       throws IOException, InterruptedException {
     var output = onThread(() -> reader.apply(process.inputReader(UTF_8)));
     var errors = onThread(this::readErrors);
     try {
       var read = 0L;
+      var stall = new StallDetector(patience, patience);
       for (var idle = 0; !process.waitFor(1, TimeUnit.SECONDS); idle++) {
         watch.tick(counter("wchar"));
         // Keep-alives and error pages are no progress.
         if (counter("rchar") > read + 16_384) {
           read = counter("rchar");
           idle = 0;
-        } else if (idle >= patience.toSeconds()) {
+          stall = new StallDetector(patience, patience);
+        } else if (stall.look(process.pid(), Duration.ofSeconds(1)).isPresent()) {
           var cause = failure("no answer for " + GoDuration.format(patience.toNanos()));
           throw new Silent(server + ": " + cause.getMessage());
         }

@@ -4,6 +4,8 @@ import { test } from "node:test";
 import { href, placeOf } from "../main/web/router";
 import { bytes, command, cpu, sentence, tokenIn } from "../main/web/text/format";
 import { LINE_CHARS_MAX, logReader } from "../main/web/text/logLines";
+import { grouped } from "../main/web/text/problems";
+import { prose, repairParts, repeats, settingOf } from "../main/web/text/prose";
 
 const PREFIX = "2026-01-02T03:04:05.678Z com.docker.swarm.task.id=t,com.docker.swarm.task.name=a%2Cb.1 ";
 const HARD_CHARACTERS = [..."a '\"\\$`;&|*?#%/=+~<>(){}!ü日🙂"];
@@ -103,4 +105,40 @@ test("a pasted token is found in what people copy along with it", () => {
     assert.equal(tokenIn(around.replace(/T(?![A-Z])/, token)), token);
   }
   assert.equal(tokenIn("nonsense"), "nonsense");
+});
+
+test("sentences have short digests and local times, and their commands stay exact", () => {
+  process.env.TZ = "Asia/Tokyo";
+  const image = `web@sha256:${"ab".repeat(32)}`;
+  assert.equal(
+    prose(`${image} failed at 2026-01-02T23:04:05.678Z, and 2026-01-02 03:04 UTC.`),
+    "web@sha256:abababababab failed at 2026-01-03 08:04:05, and 2026-01-02 12:04:00.",
+  );
+  assert.equal(prose("2026-13-45T00:00:00Z"), "2026-13-45T00:00:00Z");
+  assert.deepEqual(repairParts(`Push "${image}", or run "skein image rm ${image}".`), [
+    'Push "web@sha256:abababababab", or run ',
+    `skein image rm ${image}`,
+    ".",
+  ]);
+});
+
+test("a message repeats a cause that has its error", () => {
+  const causes = ["Task web.1 has failed: no such file."];
+  assert(repeats("lost a task on w1: exec: no such file", causes));
+  assert(!repeats("lost a task on w1: exit code 3", causes));
+  assert(!repeats("", causes));
+});
+
+test("a setting's keys stay whole", () => {
+  const steps = ["TaskTemplate", "ContainerSpec", "Mounts", "[/a].b]", "VolumeOptions", "Labels", "[myKey.x[0]]"];
+  assert.equal(settingOf(steps), "Mounts › /a].b › Volume options › Labels › myKey.x[0]");
+});
+
+test("each problem is shown once, under its first cause", () => {
+  const causes = { route: "web", web: "node", node: "", alone: "unseen", a: "b", b: "a" };
+  const groups = grouped(Object.entries(causes).map(([ID, CausedBy]) => ({ ID, CausedBy })));
+  assert.deepEqual(
+    groups.map(({ cause, consequences }) => [cause, ...consequences].map(({ ID }) => ID).join(" ")),
+    ["node route web", "alone", "a", "b"],
+  );
 });

@@ -1,6 +1,6 @@
 // The frame around the screens: navigation, the caller, and the state of the connection.
 import type { VNode } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { connect, type Link } from "./api/connection";
 import { Caller, useLink, useRights, useWatch } from "./api/hooks";
 import { logOut } from "./api/session";
@@ -11,6 +11,7 @@ import { Exercises } from "./screens/Exercises";
 import { Login } from "./screens/Login";
 import { NodeScreen } from "./screens/Node";
 import { Nodes } from "./screens/Nodes";
+import { NoQuorum } from "./screens/NoQuorum";
 import { Overview } from "./screens/Overview";
 import { Resources } from "./screens/Resources";
 import { Routes } from "./screens/Routes";
@@ -37,7 +38,7 @@ export function App(): VNode {
         {link.state === "lost" && (
           <p>
             {sentence(link.reason)} If this lasts, check that the manager's daemon runs, and that any proxy before it
-            passes WebSockets on.
+            passes WebSockets on. Without a quorum, an admin can run <code>skein dashboard</code> on the manager.
           </p>
         )}
       </main>
@@ -62,6 +63,7 @@ function Shell({ link, user, rights }: { link: Link; user: string; rights: strin
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [path]);
+  const cutOff = useCutOffManager(link);
   const leave = (): void => {
     logOut().then(
       () => connect(),
@@ -97,11 +99,30 @@ function Shell({ link, user, rights }: { link: Link; user: string; rights: strin
             {sentence(link.reason)} Reconnecting…
           </Notice>
         )}
-        <Screen key={path} section={section} name={name} />
+        {cutOff && section !== "exercises" ? (
+          <NoQuorum manager={cutOff} />
+        ) : (
+          <Screen key={path} section={section} name={name} />
+        )}
       </main>
       <Toast />
     </div>
   );
+}
+
+/** A tab that has had a leader waits this long for an election before it gives up its screen. */
+const ELECTION_MS = 5000;
+
+/** The name of the tab's manager while that hears no leader. */
+function useCutOffManager(link: Link): string | undefined {
+  const manager = link.state === "open" && link.isLeaderless ? link.node : undefined;
+  const [cutOff, setCutOff] = useState(manager);
+  useEffect(() => {
+    if (link.state !== "open") return;
+    const timer = setTimeout(() => setCutOff(manager), manager ? ELECTION_MS : 0);
+    return () => clearTimeout(timer);
+  }, [link.state, manager]);
+  return cutOff;
 }
 
 function Navigation({ section }: { section: string }): VNode {

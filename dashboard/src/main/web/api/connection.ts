@@ -1,11 +1,11 @@
 // The tab's one WebSocket, which carries all calls, watches and streams. `Tab` in docker-api is its other end.
-import { forgetKey, storedKey } from "./session";
+import { forgetKey, renew, storedKey } from "./session";
 import type { Schema } from "./types";
 
 export type Link =
   | { state: "connecting" }
   | { state: "out"; reason: string }
-  | { state: "open"; caller: Schema["Principal"]; node: string }
+  | { state: "open"; caller: Schema["Principal"]; node: string; isLeaderless: boolean }
   | { state: "lost"; caller?: Schema["Principal"]; since: number; reason: string };
 
 export interface Request {
@@ -32,12 +32,15 @@ export interface Channel {
 interface Welcome {
   Principal: Schema["Principal"];
   Node: string;
+  Leaderless?: boolean;
 }
 
 /** The status of a call whose connection was lost. No server sends it. */
 export const LOST = 0;
 
 const SESSION_ENDED = 4401;
+/** The session is from a time without a leader, and must be traded for one that the cluster stores. */
+const RENEW = 4426;
 const TOO_MANY = 4429;
 /** The server sends something every 2 s. */
 const SILENCE_MS = 5000;
@@ -82,6 +85,13 @@ export function connect(reason = ""): void {
     receive(JSON.parse(event.data));
   };
   socket.onclose = (event) => {
+    if (event.code === RENEW) {
+      hangUp();
+      return renew(key).then(
+        () => connect(),
+        (failure: Error) => lose(failure.message),
+      );
+    }
     if (event.code !== SESSION_ENDED) return lose(event.reason, event.code === TOO_MANY);
     forgetKey(key);
     connect(event.reason);
@@ -98,7 +108,12 @@ function receive(message: Welcome | (Message & { ID?: number })): void {
   if ("Principal" in message) {
     retryMs = RETRY_MIN_MS;
     for (const [ID, { request }] of open) socket?.send(JSON.stringify({ ID, ...request }));
-    setLink({ state: "open", caller: message.Principal, node: message.Node });
+    setLink({
+      state: "open",
+      caller: message.Principal,
+      node: message.Node,
+      isLeaderless: Boolean(message.Leaderless),
+    });
   } else if (message.ID !== undefined) {
     const receiver = open.get(message.ID);
     if (message.End) open.delete(message.ID);

@@ -18,13 +18,17 @@ async function ask(request: RequestInit): Promise<Response> {
   throw new Error(body.message ?? `the manager answered with the status ${response.status}`);
 }
 
-/** Trades the code of a link, or an API token, for a session. */
-export async function logIn(code: string): Promise<void> {
-  const headers = { "Content-Type": "application/json" };
-  const response = await ask({ method: "POST", headers, body: JSON.stringify({ Code: code }) });
-  const body: { Key: string } = await response.json();
+async function begin(request: RequestInit): Promise<void> {
+  const body: { Key: string } = await (await ask({ method: "POST", ...request })).json();
   localStorage.setItem(KEY_NAME, body.Key);
 }
+
+/** Trades the code of a link, or an API token, for a session. */
+export const logIn = (code: string): Promise<void> =>
+  begin({ headers: { "Content-Type": "application/json" }, body: JSON.stringify({ Code: code }) });
+
+/** Trades a session that only this manager knows for one that the cluster stores. */
+export const renew = (key: string): Promise<void> => begin({ headers: { "X-Skein-Key": key } });
 
 export async function logOut(): Promise<void> {
   const key = storedKey() ?? "";

@@ -2,8 +2,9 @@ import type { VNode } from "preact";
 import { useRights, useWatch } from "../api/hooks";
 import { bytes, capital, count } from "../text/format";
 import { Charts } from "../ui/Charts";
-import { Events, Facts, Problems } from "../ui/Lists";
-import { Card, Loaded, Page, Tabs } from "../ui/Page";
+import { Events, Facts } from "../ui/Lists";
+import { Loaded, Page, Tabs } from "../ui/Page";
+import { WhatIsWrong } from "../ui/Problems";
 import { Status } from "../ui/Status";
 import { LabelActions, NodeActions } from "./NodeActions";
 import { Tasks } from "./Tasks";
@@ -28,11 +29,7 @@ export function NodeScreen({ name }: { name: string }): VNode {
               tabs={{
                 overview: () => (
                   <>
-                    {view.Problems.length > 0 && (
-                      <Card title="What is wrong">
-                        <Problems problems={view.Problems} />
-                      </Card>
-                    )}
+                    <WhatIsWrong problems={view.Problems} />
                     <Charts of={{ node: node.ID }} />
                     <Tasks of={{ node: node.ID }} />
                     <Events events={view.Events} limit={10} />
@@ -43,6 +40,7 @@ export function NodeScreen({ name }: { name: string }): VNode {
                     <Facts title="Machine" facts={view.Facts} />
                     <Facts
                       title="Labels"
+                      isVerbatim
                       facts={Object.entries(view.Labels).map(([Name, value]) => ({ Name, Values: [value] }))}
                       aside={isAdmin && <LabelActions node={node} keys={Object.keys(view.Labels)} />}
                     />

@@ -4,10 +4,12 @@ import { useRights, useWatch } from "../api/hooks";
 import type { Condition, Schema } from "../api/types";
 import { href } from "../router";
 import { count, number, sentence } from "../text/format";
+import { prose } from "../text/prose";
 import { Charts } from "../ui/Charts";
 import { Icon } from "../ui/Icon";
-import { Events, Problems, Progress } from "../ui/Lists";
+import { Events, Progress, Stated } from "../ui/Lists";
 import { Card, Command, Empty, Loaded, Page } from "../ui/Page";
+import { WhatIsWrong } from "../ui/Problems";
 import { Bar, Counts, Meter, Status } from "../ui/Status";
 
 type Summary = Schema["Overview"];
@@ -29,13 +31,12 @@ function Cluster({ summary }: { summary: Summary }): VNode {
   const doctor = useWatch("/skein/v1/doctor", { brief: true }, { everySeconds: 60, when: isAdmin });
   const findings = doctor.data?.Findings ?? [];
   return (
-    <>
+    <Stated.Provider value={summary.Problems}>
       <Verdict summary={summary} findings={findings} />
-      {summary.ProblemCount > 0 && (
-        <Card title="What is wrong" aside={<More shown={summary.Problems.length} total={summary.ProblemCount} />}>
-          <Problems problems={summary.Problems} />
-        </Card>
-      )}
+      <WhatIsWrong
+        problems={summary.Problems}
+        aside={<More shown={summary.Problems.length} total={summary.ProblemCount} to="alerts" />}
+      />
       {summary.RolloutCount > 0 && (
         <Card title="Running deployments" aside={<More shown={summary.Rollouts.length} total={summary.RolloutCount} />}>
           {summary.Rollouts.map((rollout) => (
@@ -68,7 +69,7 @@ function Cluster({ summary }: { summary: Summary }): VNode {
           </Card>
         )}
       </div>
-    </>
+    </Stated.Provider>
   );
 }
 
@@ -223,7 +224,7 @@ function Diagnosis({ findings, passed }: { findings: Schema["Diagnosis.Finding"]
               <span class="faint">
                 {all.length > 5 ? count(all.length, "node") : all.map(({ Node }) => Node).join(", ")}
               </span>
-              <p>{sentence(Detail ?? "")}</p>
+              <p>{sentence(prose(Detail ?? ""))}</p>
             </div>
           </li>
         );

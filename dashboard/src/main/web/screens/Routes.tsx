@@ -1,11 +1,13 @@
 import type { VNode } from "preact";
 import { useWatch } from "../api/hooks";
-import type { Schema } from "../api/types";
+import type { Condition, Schema } from "../api/types";
 import { href, useParam } from "../router";
-
-import { Command, Empty, Loaded, Page } from "../ui/Page";
-import { Status } from "../ui/Status";
-import { FirstRows, Search } from "../ui/Table";
+import { capital, number } from "../text/format";
+import { prose } from "../text/prose";
+import { Card, Command, Empty, Loaded, Page } from "../ui/Page";
+import { WhatIsWrong } from "../ui/Problems";
+import { Age, Status } from "../ui/Status";
+import { FirstRows, Named, Search } from "../ui/Table";
 
 export function Routes(): VNode {
   const live = useWatch("/skein/v1/routes", {}, { everySeconds: 2 });
@@ -37,6 +39,25 @@ export function RouteTable({ routes, isSearched }: { routes: Schema["RouteSummar
       </div>
     );
   }
+  // A problem of a service or a node concerns all of its routes.
+  const problems = new Map(routes.flatMap(({ Problems = [] }) => Problems).map((problem) => [problem.ID, problem]));
+  return (
+    <>
+      <WhatIsWrong problems={[...problems.values()]} />
+      <Addresses routes={routes} />
+      <Failures routes={routes} />
+    </>
+  );
+}
+
+function conditionOf(route: Schema["RouteSummary"]): Condition {
+  const { HealthyReplicas: healthy = 0, WantedReplicas: wanted = 0, Problems = [], Unanswered } = route;
+  if (wanted === 0) return "idle";
+  if (Problems.length > 0) return Problems.some(({ Condition }) => Condition === "failing") ? "failing" : "degraded";
+  return healthy >= wanted && !Unanswered ? "healthy" : "changing";
+}
+
+function Addresses({ routes }: { routes: Schema["RouteSummary"][] }): VNode {
   return (
     <div class="card">
       <FirstRows
@@ -52,25 +73,52 @@ export function RouteTable({ routes, isSearched }: { routes: Schema["RouteSummar
           },
           {
             title: "Replicas",
-            cell: ({ HealthyReplicas: healthy = 0, WantedReplicas: wanted = 0 }) => (
-              <Status
-                condition={wanted === 0 ? "idle" : healthy >= wanted ? "healthy" : healthy > 0 ? "degraded" : "failing"}
-                text={`${healthy}/${wanted}`}
-              />
+            cell: (route) => (
+              <>
+                <Status
+                  condition={conditionOf(route)}
+                  text={`${route.HealthyReplicas ?? 0}/${route.WantedReplicas ?? 0}`}
+                />
+                {route.Unanswered && !route.Problems?.length && <small>{prose(route.Unanswered)}</small>}
+              </>
             ),
           },
           {
             title: "Certificate",
-            cell: ({ Certificate, Problem }) => (
+            cell: ({ Certificate = "", Problem, Problems = [] }) => (
               <>
-                {Problem ? <Status condition="degraded" text={Certificate} /> : Certificate}
-                {Problem && <small>{Problem}</small>}
+                {Problem ? <Status condition="degraded" text={prose(Certificate)} /> : prose(Certificate)}
+                {Problem && !Problems.some(({ Type }) => Type === "route-certificate") && (
+                  <small>{prose(Problem)}</small>
+                )}
               </>
             ),
           },
         ]}
       />
     </div>
+  );
+}
+
+function Failures({ routes }: { routes: Schema["RouteSummary"][] }): VNode | null {
+  const rows = routes.flatMap(({ URL, Failures = [] }) => Failures.map((failure) => ({ URL, ...failure })));
+  return rows.length === 0 ? null : (
+    <Card title="Why requests failed" aside={<span class="faint">502, 503 and 504 in the last ten minutes</span>}>
+      <FirstRows
+        rows={rows}
+        keyOf={({ URL, Status, Cause }) => `${URL} ${Status} ${Cause}`}
+        columns={[
+          {
+            title: "Cause",
+            cell: ({ URL, Cause = "", Detail }) => <Named name={capital(Detail || Cause)} below={URL} />,
+          },
+          { title: "Status", style: "number", cell: ({ Status }) => Status },
+          { title: "Requests", style: "number", cell: ({ Count = 0 }) => number(Count) },
+          { title: "Node", style: "wide", cell: ({ Node }) => Node },
+          { title: "Latest", style: "number wide", cell: ({ Time }) => <Age time={Time} /> },
+        ]}
+      />
+    </Card>
   );
 }
 

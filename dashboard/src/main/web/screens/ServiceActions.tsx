@@ -55,7 +55,7 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
         >
           <p>The service returns to its previous settings.</p>
           <Differences
-            changes={view.Changes.map(({ Path, Before, After }) => ({ Path, Before: After, After: Before }))}
+            changes={view.Changes.map((field) => ({ ...field, Before: field.After, After: field.Before }))}
           />
         </Form>
       </Action>

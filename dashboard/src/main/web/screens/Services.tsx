@@ -1,6 +1,9 @@
 import type { VNode } from "preact";
+import { useContext } from "preact/hooks";
 import { useWatch } from "../api/hooks";
 import { href } from "../router";
+import { prose } from "../text/prose";
+import { Stated } from "../ui/Lists";
 import { Command, Page } from "../ui/Page";
 import { Age, cpuOf, memoryOf, Status } from "../ui/Status";
 import { Listing, Named, useListQuery } from "../ui/Table";
@@ -15,6 +18,7 @@ export function Services(): VNode {
 
 export function ServiceList({ stack }: { stack?: string }): VNode {
   const live = useWatch("/skein/v1/views/services", { ...useListQuery(), stack });
+  const stated = useContext(Stated).map(({ Service }) => Service);
   return (
     <Listing
       noun="services"
@@ -46,7 +50,9 @@ export function ServiceList({ stack }: { stack?: string }): VNode {
           cell: (row) => (
             <>
               <Status condition={row.Condition} />
-              {row.Summary && row.Condition !== "idle" && <small>{row.Summary}</small>}
+              {row.Summary && row.Condition !== "idle" && !stated.includes(row.Name) && (
+                <small>{prose(row.Summary)}</small>
+              )}
             </>
           ),
         },

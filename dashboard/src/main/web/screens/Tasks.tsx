@@ -3,6 +3,7 @@ import { useRights, useWatch } from "../api/hooks";
 import { here, href } from "../router";
 import { capital } from "../text/format";
 import { Action } from "../ui/Action";
+import { useUnstated } from "../ui/Lists";
 import { Age, cpuOf, memoryOf, Status } from "../ui/Status";
 import { Choices, Listing, Named, useChoice, useListQuery } from "../ui/Table";
 import { Migrate } from "./Migrate";
@@ -15,6 +16,7 @@ export function Tasks(props: {
 }): VNode {
   const { of, opensTerminals = false } = props;
   const { isAdmin } = useRights();
+  const unstated = useUnstated();
   const all = useChoice("tasks", SCOPES) !== "current";
   const live = useWatch("/skein/v1/views/tasks", { ...useListQuery(), ...of, all });
   return (
@@ -44,7 +46,7 @@ export function Tasks(props: {
           cell: (row) => (
             <>
               <Status condition={row.Condition} text={row.State} />
-              {row.Message && <small>{row.Message}</small>}
+              {unstated(row.Message) && <small>{unstated(row.Message)}</small>}
             </>
           ),
         },

@@ -8,6 +8,9 @@ export interface LogLine {
   text: string;
 }
 
+/** The parameters of the streams that `logReader` reads. */
+export const LOG_FORMAT = { stdout: true, stderr: true, timestamps: true, details: true, names: true, notices: true };
+
 export const LINE_CHARS_MAX = 4000;
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: It finds a terminal's colour codes.

@@ -1,35 +1,31 @@
-// Problems, rollouts, events, facts and differences, which several screens show.
-import type { ComponentChildren, VNode } from "preact";
+// Rollouts, events, facts and differences, which several screens show.
+import { type ComponentChildren, createContext, type VNode } from "preact";
+import { useContext } from "preact/hooks";
 import type { Schema } from "../api/types";
 import { hrefOf } from "../router";
 import { capital, number } from "../text/format";
+import { prose, repeats, settingOf, shortDigests } from "../text/prose";
 import { Icon } from "./Icon";
 import { Card, Empty } from "./Page";
 import { Age, Bar, Status } from "./Status";
 
-function Subject({ kind, name }: { kind: string; name: string }): VNode {
+/** The problems that the screen lists. */
+export const Stated = createContext<Schema["Problem"][]>([]);
+
+/** Returns a function that makes a message readable, or empty if the screen's problems tell its error. */
+export function useUnstated(): (message?: string) => string {
+  const causes = useContext(Stated).map(({ Cause = "" }) => Cause);
+  return (message = "") => (repeats(message, causes) ? "" : prose(message));
+}
+
+export function Subject({ kind, name }: { kind: string; name: string }): VNode {
   const link = hrefOf(kind, name);
   return link ? <a href={link}>{name}</a> : <strong>{name}</strong>;
 }
 
-export function Problems({ problems }: { problems: Schema["Problem"][] }): VNode {
-  return (
-    <ul class="rows">
-      {problems.map(({ Kind, Name, Condition, Text }) => (
-        <li key={`${Kind} ${Name} ${Text}`}>
-          <Icon name={Condition} label={Condition} />
-          <div>
-            <Subject kind={Kind} name={Name || "Cluster"} /> {Name && <span class="faint">{Kind}</span>}
-            <p>{Text}</p>
-          </div>
-        </li>
-      ))}
-    </ul>
-  );
-}
-
 export function Progress({ rollout, isNamed }: { rollout: Schema["Rollout"]; isNamed?: boolean }): VNode {
   const { Kind, Name, State, Condition, Done, Total, Message, StartedAt } = rollout;
+  const message = useUnstated()(Message);
   return (
     <div class="progress">
       <div>
@@ -45,12 +41,13 @@ export function Progress({ rollout, isNamed }: { rollout: Schema["Rollout"]; isN
         </span>
       </div>
       <Bar part={Total ? Done / Total : 1} condition={Condition} />
-      {Message && Condition !== "healthy" && <p class="faint">{capital(Message)}</p>}
+      {message && Condition !== "healthy" && <p class="faint">{capital(message)}</p>}
     </div>
   );
 }
 
 export function Events({ events, limit = 20 }: { events: Schema["EventRow"][]; limit?: number }): VNode {
+  const unstated = useUnstated();
   return (
     <Card title="Recent events">
       {events.length === 0 && <Empty>Nothing has happened since this leader was elected.</Empty>}
@@ -59,7 +56,7 @@ export function Events({ events, limit = 20 }: { events: Schema["EventRow"][]; l
           <li key={`${Time} ${Name} ${Text}`}>
             <Icon name={Condition || "idle"} label={Condition} />
             <div>
-              <Subject kind={Kind} name={Name} /> {Text}
+              <Subject kind={Kind} name={Name} /> {unstated(Text) || Text.split(": ")[0]}
             </div>
             <Age time={Time} />
           </li>
@@ -69,7 +66,12 @@ export function Events({ events, limit = 20 }: { events: Schema["EventRow"][]; l
   );
 }
 
-export function Facts(props: { title: string; facts: Schema["Fact"][]; aside?: ComponentChildren }): VNode {
+export function Facts(props: {
+  title: string;
+  facts: Schema["Fact"][];
+  aside?: ComponentChildren;
+  isVerbatim?: boolean;
+}): VNode {
   return (
     <Card title={props.title} aside={props.aside}>
       {props.facts.length === 0 && <Empty>There are none.</Empty>}
@@ -78,7 +80,9 @@ export function Facts(props: { title: string; facts: Schema["Fact"][]; aside?: C
           <div key={Name}>
             <dt>{Name}</dt>
             {Values.map((value) => (
-              <dd key={value}>{value}</dd>
+              <dd key={value}>
+                {props.isVerbatim ? value : /^[\d:TZ-]+$/.test(value) ? prose(value) : shortDigests(value)}
+              </dd>
             ))}
           </div>
         ))}
@@ -90,11 +94,11 @@ export function Facts(props: { title: string; facts: Schema["Fact"][]; aside?: C
 export function Differences({ changes }: { changes: Schema["FieldChange"][] }): VNode {
   return (
     <ul class="differences">
-      {changes.map(({ Path, Before, After }) => (
+      {changes.map(({ Path, Steps, Before, After }) => (
         <li key={Path}>
-          <span>{Path}</span>
-          {Before !== undefined && <del>{Before}</del>}
-          {After !== undefined && <ins>{After}</ins>}
+          <span title={Path}>{Steps?.length ? settingOf(Steps) : Path}</span>
+          {Before !== undefined && <del>{shortDigests(Before)}</del>}
+          {After !== undefined && <ins>{shortDigests(After)}</ins>}
         </li>
       ))}
     </ul>

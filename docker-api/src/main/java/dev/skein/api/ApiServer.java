@@ -1,6 +1,7 @@
 package dev.skein.api;
 
 import dev.skein.api.access.Authenticator;
+import dev.skein.api.access.LeaderlessLogins;
 import dev.skein.api.access.SessionLogin;
 import dev.skein.api.access.UserRateLimiter;
 import dev.skein.api.backend.DaemonMonitor;
@@ -48,10 +49,10 @@ public final class ApiServer implements AutoCloseable {
   /// Starts to listen.
   ///
   /// @param control connects to the leader's control API while `node` is a manager; closed by its
-  ///     owner
+  ///   owner
   /// @param random generates names for unnamed services
   /// @throws IOException if another daemon answers on the socket, the path is not a socket, the
-  ///     port is taken, or the certificates are unusable
+  ///   port is taken, or the certificates are unusable
   public ApiServer(
       ApiConfig config,
       Channel control,
@@ -62,12 +63,15 @@ public final class ApiServer implements AutoCloseable {
       throws IOException {
     socket = config.socket();
     var logins = new Authenticator(node, control, monitor, clock);
+    var leaderless = new LeaderlessLogins(monitor, clock);
     var table =
-        OperationTable.of(config, control, node, monitor, this::dashboardUrl, clock, random);
+        OperationTable.of(
+            config, control, node, monitor, this::dashboardUrl, leaderless, clock, random);
     var router = new EndpointMatcher(new PrincipalResolver(node, logins).before(table));
     http = new HttpServer(config.limits(), router, headers(config));
     var sessions =
-        new SessionLogin(logins, control, monitor, new UserRateLimiter("logins", 60, clock));
+        new SessionLogin(
+            logins, control, monitor, new UserRateLimiter("logins", 60, clock), leaderless);
     dashboard = new Dashboard(config, node, sessions, router, headers(config), clock);
     try {
       http.listenUnix(config.socket());

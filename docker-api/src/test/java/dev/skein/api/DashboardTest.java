@@ -210,27 +210,59 @@ class DashboardTest {
   }
 
   @Test
-  void withoutALeaderOnlyTheLabOfALocalClusterServesAndOnlyAdmins() throws Exception {
+  void withoutALeaderOnlyAdminsAreServedAndOnlyWithWhatTheManagerKnows() throws Exception {
     asAdmin("/skein/v1/users", "{'Name':'vera','Role':'viewer'}");
     var viewer = logIn(link("vera"));
     var admin = logIn(link);
+    var revoked = logIn(link(""));
+    assertThat(withKey("DELETE", revoked).status()).isEqualTo(200);
     leader.shutdownNow();
     assertThat(greet(admin).closed.get()).startsWith("1013 ");
     monitor.readiness = List.of(new DaemonMonitor.Check("raft", "no leader"));
     assertThat(greet(admin).closed.get()).startsWith("1013 no leader");
 
-    monitor.pulse = LabPulse.newBuilder().setLocalCluster(true).build();
+    monitor.pulse = LabPulse.newBuilder().setManager(true).build();
+    assertThat(greet(revoked).closed.get()).startsWith("1013 ");
     assertThat(greet(viewer).closed.get()).startsWith("1013 ");
     assertThat(greet(new Session(admin.cookie(), viewer.key())).closed.get()).startsWith("1013 ");
     var tab = open(admin);
     for (var path : List.of("/version", "/skein/v1/lab/../audit", "/skein/v1/labs")) {
       refused(tab, "'Method':'GET','Path':'" + path + "'", 503, "lost the leader");
     }
+    refused(tab, "'Method':'POST','Path':'/skein/v1/dashboard/link'", 503, "lost the leader");
+    var known = tab.send("{'ID':2,'Method':'GET','Path':'/skein/v1/views/last-known'}").next();
+    assertThat(known.getAsJsonObject("Body").get("NodeCount").getAsInt()).isEqualTo(3);
     var answer = tab.send("{'ID':2,'Method':'GET','Path':'/skein/v1/lab/pulse'}").next();
     assertThat(answer.get("Status").getAsInt()).isEqualTo(200);
 
     monitor.pulse = monitor.pulse.toBuilder().setHearsLeader(true).build();
     assertThat(tab.closed.get()).startsWith("1012 ");
+  }
+
+  @Test
+  void withoutALeaderTheSocketGetsALinkWhoseSessionIsTradedOnceWhenTheLeaderReturns()
+      throws Exception {
+    monitor.pulse = LabPulse.newBuilder().setManager(true).build();
+    var index = store.state().index();
+    var local = link("");
+    var session = logIn(local);
+    assertThat(store.state().index()).isEqualTo(index);
+    assertThat(trade(code(local)).status()).isEqualTo(401);
+    var tab = greet(session);
+    assertThat(tab.next().get("Leaderless").getAsBoolean()).isTrue();
+    refused(tab, "'Method':'POST','Path':'/configs/create'", 503, "lost the leader");
+    assertThat(withKey("POST", session).status()).isEqualTo(503);
+    var ended = logIn(link(""));
+    assertThat(withKey("DELETE", ended).status()).isEqualTo(200);
+
+    monitor.pulse = monitor.pulse.toBuilder().setHearsLeader(true).build();
+    assertThat(tab.closed.get()).startsWith("1012 ");
+    assertThat(greet(session).closed.get()).startsWith("4426 ");
+    var stored = session(withKey("POST", session));
+    assertThat(greet(stored).next().get("Leaderless").getAsBoolean()).isFalse();
+    for (var other : List.of(session, ended, stored)) {
+      assertThat(withKey("POST", other).status()).isEqualTo(401);
+    }
   }
 
   @Test
@@ -319,7 +351,16 @@ class DashboardTest {
   }
 
   private Session logIn(URI with) throws IOException {
-    var answer = trade(code(with));
+    return session(trade(code(with)));
+  }
+
+  private HttpClientSocket.Answer withKey(String method, Session session) throws IOException {
+    var cookie = "Cookie: " + session.cookie();
+    var key = "X-Skein-Key: " + session.key();
+    return request(method + " /skein/v1/session", "", cookie, key, "Origin: " + origin);
+  }
+
+  private static Session session(HttpClientSocket.Answer answer) {
     var cookie = answer.headers().getOrDefault("set-cookie", answer.body());
     assertThat(cookie).contains("HttpOnly", "SameSite=Strict");
     return new Session(

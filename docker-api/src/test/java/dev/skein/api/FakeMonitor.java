@@ -5,6 +5,7 @@ import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
 import dev.skein.proto.v1.LabPulse;
+import dev.skein.proto.v1.LastKnown;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
@@ -32,6 +33,11 @@ final class FakeMonitor implements DaemonMonitor {
   @Override
   public LabPulse pulse() {
     return pulse;
+  }
+
+  @Override
+  public LastKnown lastKnown() {
+    return LastKnown.newBuilder().setNodeCount(3).build();
   }
 
   @Override

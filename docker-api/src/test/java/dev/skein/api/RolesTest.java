@@ -30,8 +30,8 @@ class RolesTest {
   ///
   /// Each line has an action, the statuses of the four [Role]s, the values of the path's parameters
   /// with a query, and a body. `a/b` is the status for `shop`, and then for `treasury`. `$S` stands
-  /// for the stack; see [#filled] for the other placeholders. The cluster has no node to
-  /// run anything, so a login or a command fails after it has passed all checks.
+  /// for the stack; see [#filled] for the other placeholders. The cluster has no node to run
+  /// anything, so a login or a command fails after it has passed all checks.
   private static final String EXPECTED =
       """
       system.ping         | 200 200     200     200
@@ -167,7 +167,7 @@ class RolesTest {
       swarm.leave swarm.rebalance swarm.rebalance.stop swarm.rejoin swarm.restore swarm.state
       swarm.unlock swarm.unlockkey swarm.update swarm.upgrade swarm.upgrade.package system.daemon
       system.df system.doctor token.create token.list token.remove user.create user.inspect
-      user.list user.remove user.update view.drain volume.create volume.inspect volume.list volume.users
+      user.list user.remove user.update view.drain view.last-known volume.create volume.inspect volume.list volume.users
       volume.prune volume.remove volume.move volume.discard volume.recover volume-job.cancel volume.backup
       volume.forget repository.check
       volume.restore volume.snapshots repository.create repository.update repository.remove

@@ -326,6 +326,10 @@ public final class ManagerNode implements AutoCloseable {
     return leader;
   }
 
+  public DashboardService views() {
+    return views;
+  }
+
   /// Whether the replicated state lists this node as a manager with its current Raft id.
   public boolean isAdmitted() {
     var node = store.state().node(config.nodeId());

@@ -19,7 +19,9 @@ import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
 import dev.skein.proto.v1.LabPulse;
+import dev.skein.proto.v1.LastKnown;
 import dev.skein.proto.v1.LocalNodeState;
+import io.grpc.StatusException;
 import java.io.IOException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -206,6 +208,13 @@ final class NodeMonitor implements DaemonMonitor {
       pulse.setLeadingTerm(raft.isLeader() ? raft.term() : 0);
     }
     return pulse.build();
+  }
+
+  @Override
+  public LastKnown lastKnown() throws StatusException {
+    var member = node.member();
+    var manager = member == null ? null : member.manager().running();
+    return manager == null ? LastKnown.getDefaultInstance() : manager.views().lastKnown();
   }
 
   private static @Nullable String raftProblem(ManagerNode manager) {

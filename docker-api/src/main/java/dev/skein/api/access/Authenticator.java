@@ -16,6 +16,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.Tokens;
 import io.grpc.Channel;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -143,6 +144,24 @@ public final class Authenticator {
           "this is a %s, not a %s".formatted(noun(token.getKind()), noun(kinds.getFirst())));
     }
     return principal;
+  }
+
+  /// Returns the admin who holds a session according to this manager's own state, or else null. The
+  /// leader has not confirmed the answer. A daemon that has never reached a leader knows no
+  /// sessions, because its disk may lack a revocation that it knew before its restart. A local
+  /// cluster's tabs move between managers, so there the state alone counts.
+  public @Nullable Principal unconfirmedAdmin(String session) {
+    var credential = TokenCredential.parse(session);
+    var state = node.replica();
+    var token = credential == null || state == null ? null : opened(state, credential);
+    if (state == null
+        || token == null
+        || token.getKind() != TokenKind.TOKEN_KIND_SESSION
+        || (localState.provenAt().equals(Instant.EPOCH) && !monitor.pulse().getLocalCluster())) {
+      return null;
+    }
+    var principal = Tokens.principal(state, token.getId(), clock.instant());
+    return principal != null && principal.getRole() == UserRole.USER_ROLE_ADMIN ? principal : null;
   }
 
   /// Tells a listener once when the access of a token's principal ends, until the subscription is

@@ -2,9 +2,11 @@ package dev.skein.api.access;
 
 import com.google.protobuf.Empty;
 import dev.skein.api.backend.DaemonMonitor;
+import dev.skein.api.http.ApiException;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreatedToken;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.TokenKind;
@@ -18,12 +20,20 @@ import java.util.concurrent.TimeUnit;
 ///
 /// @param control connects to the leader
 public record SessionLogin(
-    Authenticator logins, Channel control, DaemonMonitor monitor, UserRateLimiter allowance) {
+    Authenticator logins,
+    Channel control,
+    DaemonMonitor monitor,
+    UserRateLimiter allowance,
+    LeaderlessLogins leaderless) {
   private static final long PATIENCE_SECONDS = 15;
 
   /// Trades a link's code or an API token for a session. Refuses as [Authenticator] does.
   public CreatedToken begin(String code, String address)
       throws StatusException, InterruptedException {
+    var admin = leaderless.take(code, TokenKind.TOKEN_KIND_LINK);
+    if (admin != null) {
+      return beginFor(admin, address);
+    }
     var kinds = List.of(TokenKind.TOKEN_KIND_LINK, TokenKind.TOKEN_KIND_API);
     var principal = logins.authenticate(code, kinds, address);
     allowance.take(principal);
@@ -33,7 +43,37 @@ public record SessionLogin(
     return session;
   }
 
-  public void end(Principal session, String address) throws StatusException {
+  /// Trades a session of [LeaderlessLogins] for a session that the cluster stores.
+  public CreatedToken renew(String text, String address)
+      throws StatusException, InterruptedException {
+    if (leaderless.isLeaderless()) {
+      throw ApiException.unavailable("this manager hears no leader");
+    }
+    var admin = leaderless.take(text, TokenKind.TOKEN_KIND_SESSION);
+    if (admin == null) {
+      throw ApiException.unauthorized("the session has ended");
+    }
+    return beginFor(admin, address);
+  }
+
+  private CreatedToken beginFor(Principal admin, String address)
+      throws StatusException, InterruptedException {
+    if (leaderless.isLeaderless()) {
+      var session = leaderless.create(admin.getUser(), TokenKind.TOKEN_KIND_SESSION);
+      monitor.record(done("login", admin, address).setId(session.getId()));
+      return session;
+    }
+    var link = CreateTokenRequest.newBuilder().setKind(TokenKind.TOKEN_KIND_LINK).build();
+    return begin(leader(admin).create(link).getToken(), address);
+  }
+
+  public void end(String text, String address) throws StatusException, InterruptedException {
+    var admin = leaderless.take(text, TokenKind.TOKEN_KIND_SESSION);
+    if (admin != null) {
+      monitor.record(done("logout", admin, address));
+      return;
+    }
+    var session = logins.authenticate(text, TokenKind.TOKEN_KIND_SESSION, address);
     var index = leader(session).endSession(Empty.getDefaultInstance()).getIndex();
     monitor.record(done("logout", session, address).setId(session.getTokenId()).setIndex(index));
   }

@@ -11,8 +11,9 @@
 ///
 /// `PrincipalResolver` and `AccessGate` are in `api.operation`.
 ///
-/// There is one exception: on a local cluster, a manager without a leader admits an admin's session
-/// by its own replica, to the lab alone (`LabSession`).
+/// There is one exception: a manager without a leader admits an admin's tab by its own replica, or
+/// by `LeaderlessLogins`. The tab reads only a summary of that replica, and changes nothing outside
+/// a local cluster's lab (`LeaderlessSession`).
 @NullMarked
 package dev.skein.api.access;
 

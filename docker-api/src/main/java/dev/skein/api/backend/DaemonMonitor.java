@@ -4,6 +4,8 @@ import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
 import dev.skein.proto.v1.LabPulse;
+import dev.skein.proto.v1.LastKnown;
+import io.grpc.StatusException;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +28,9 @@ public interface DaemonMonitor {
 
   /// This daemon's place in the Raft group, from memory.
   LabPulse pulse();
+
+  /// A summary of this manager's own copy of the state, as the current caller may see it.
+  LastKnown lastKnown() throws StatusException;
 
   /// Appends to this node's audit log; see [AuditLog#record].
   void record(AuditRecord.Builder record);

@@ -29,6 +29,7 @@ final class BrowserSessions {
   private static final int KEY_CHARS = 32;
   private static final int TABS_MAX = 100;
   private static final int ENDED = 4401;
+  private static final int RENEW = 4426;
   private static final int TOO_MANY = 4429;
   private static final int INVALID = 1008;
   private static final int CHANGED = 1012;
@@ -49,8 +50,12 @@ final class BrowserSessions {
   }
 
   Response logIn(RequestHead head, String cookie, ByteString body) throws Exception {
-    var code = UserText.pasted(DashboardCall.text(Request.json(body), "Code"));
-    var session = sessions.begin(code, ClientIdentity.current().from());
+    var from = ClientIdentity.current().from();
+    var key = head.header("X-Skein-Key");
+    var session =
+        key.isEmpty()
+            ? sessions.begin(UserText.pasted(DashboardCall.text(Request.json(body), "Code")), from)
+            : sessions.renew(session(head, cookie, key), from);
     var text = session.getToken();
     var half = text.length() - KEY_CHARS;
     var seconds = session.getExpiresAt().getSeconds() - clock.instant().getEpochSecond();
@@ -61,8 +66,7 @@ final class BrowserSessions {
 
   Response logOut(RequestHead head, String cookie) throws Exception {
     sessions.end(
-        authenticate(session(head, cookie, head.header("X-Skein-Key"))),
-        ClientIdentity.current().from());
+        session(head, cookie, head.header("X-Skein-Key")), ClientIdentity.current().from());
     return withCookie(head, cookie + "=", 0, new JsonObject());
   }
 
@@ -87,11 +91,6 @@ final class BrowserSessions {
     throw new ApiException(401, "not logged in: run \"skein dashboard\" for a link");
   }
 
-  private Principal authenticate(String session) throws InterruptedException {
-    var from = ClientIdentity.current().from();
-    return sessions.logins().authenticate(session, TokenKind.TOKEN_KIND_SESSION, from);
-  }
-
   /// Serves a tab from its first message to its end.
   void hold(WebSocket socket, RequestHead head, String cookie, Responder api)
       throws IOException, InterruptedException {
@@ -114,24 +113,29 @@ final class BrowserSessions {
 
   private void admit(WebSocket socket, String session, Responder api)
       throws IOException, InterruptedException {
-    var lab = new LabSession(session, node, sessions.monitor(), clock, api);
-    var admin = lab.admin();
+    var leaderless = new LeaderlessSession(session, sessions, api);
+    var admin = leaderless.admin();
     if (admin == null) {
       // The check of the session would wait for an election, and the page would hear nothing.
       var problem = watches.raftProblem();
       if (problem != null) {
         throw ApiException.unavailable(problem);
       }
-      var principal = authenticate(session);
+      if (sessions.leaderless().holder(session, TokenKind.TOKEN_KIND_SESSION) != null) {
+        socket.close(RENEW, "there is a leader again");
+        return;
+      }
+      var from = ClientIdentity.current().from();
+      var principal = sessions.logins().authenticate(session, TokenKind.TOKEN_KIND_SESSION, from);
       try (var _ =
           sessions.logins().watch(principal, end -> socket.close(code(end), end.reason()))) {
         serve(socket, principal, api, watches);
       }
     } else {
-      try (var _ = lab.watch(() -> socket.close(CHANGED, "there is a leader again"))) {
+      try (var _ = leaderless.watch(() -> socket.close(CHANGED, "there is a leader again"))) {
         // The tab gets its own watches, so that it neither gets other tabs' responses nor gives
         // them refusals.
-        serve(socket, admin, lab, watches.unshared());
+        serve(socket, admin, leaderless, watches.unshared());
       }
     }
   }
@@ -146,6 +150,7 @@ final class BrowserSessions {
       var welcome = new JsonObject();
       welcome.add("Principal", ProtoJson.toJson(principal));
       welcome.addProperty("Node", node.description().getHostname());
+      welcome.addProperty("Leaderless", api instanceof LeaderlessSession);
       socket.send(ByteString.copyFromUtf8(welcome.toString()));
       new DashboardSocket(socket, principal, api, shared).serve();
     } finally {

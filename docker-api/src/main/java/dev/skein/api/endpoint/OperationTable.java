@@ -5,6 +5,7 @@ import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.protobuf.Struct;
+import dev.skein.api.access.LeaderlessLogins;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.HostInfo;
@@ -77,6 +78,7 @@ public final class OperationTable {
       LocalNode node,
       DaemonMonitor monitor,
       DashboardEndpoints.Page dashboard,
+      LeaderlessLogins leaderless,
       InstantSource clock,
       RandomGenerator random) {
     var gate = new AccessGate(node, monitor, clock);
@@ -119,7 +121,7 @@ public final class OperationTable {
     table.addAll(new ClusterVolumeEndpoints(client).operations());
     table.addAll(new VolumeBackupEndpoints(client).operations());
     table.addAll(new MonitorEndpoints(monitor).operations(VIEW));
-    table.addAll(new DashboardEndpoints(client, dashboard).operations());
+    table.addAll(new DashboardEndpoints(client, monitor, dashboard, leaderless).operations());
     table.addAll(new AuditEndpoints(monitor).operations());
     table.addAll(new UserEndpoints(client).operations());
     table.addAll(new TokenEndpoints(client).operations());

@@ -8,6 +8,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.DrainPreview;
+import dev.skein.proto.v1.LastKnown;
 import dev.skein.proto.v1.NodeRows;
 import dev.skein.proto.v1.NodeView;
 import dev.skein.proto.v1.Overview;
@@ -26,6 +27,7 @@ import dev.skein.state.ratis.PeerStatus;
 import io.grpc.stub.StreamObserver;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Supplier;
 
 /// Serves the views, only on the leader. Each call blocks its own virtual thread.
@@ -58,6 +60,12 @@ public final class DashboardService extends ViewsGrpc.ViewsImplBase {
           .forEach(node -> timeline.elected(node, clock.instant()));
     }
     lastLeader = raftId;
+  }
+
+  /// Summarizes this manager's own state for the current caller. Needs no leader.
+  public LastKnown lastKnown() throws Rejection {
+    var scope = ReadScope.current(store.state());
+    return LastKnownView.of(new ViewContext(scope, Map.of(), peers.get(), clock.instant()));
   }
 
   @Override

@@ -13,11 +13,12 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -27,20 +28,19 @@ final class SettingsText {
   /// The maximum number of values shown for each fact. The rest are only counted.
   private static final int VALUES_MAX = 100;
 
-  /// A field's path: its setting, the key of an element, and the rest.
-  private static final Pattern PATH =
-      Pattern.compile(
-          "(?s)(?:(?:TaskTemplate|ContainerSpec|EndpointSpec)\\.)*(\\w+)(?:\\[(.*)])?\\.?(.*)");
+  /// The fields that only group settings.
+  private static final Set<String> GROUPS = Set.of("TaskTemplate", "ContainerSpec", "EndpointSpec");
 
-  /// Matches nested fields that have the same names as the service's own fields.
-  private static final Pattern NAMESAKE =
-      Pattern.compile("^(?:TaskTemplate\\.)?(Container|Endpoint)Spec\\.(Labels|Mode)");
+  /// The nested fields that have the same names as the service's own fields.
+  private static final Map<String, String> NAMESAKES =
+      Map.of("ContainerSpec.Labels", "ContainerLabels", "EndpointSpec.Mode", "EndpointMode");
 
   /// Matches the fields that a service's row already shows, and those that only Skein needs.
   private static final Pattern LEFT_OUT =
-      Pattern.compile("^Name$|^Mode\\.|\\.Placement\\.Platforms|(ForceUpdate|SecretID|ConfigID)$");
+      Pattern.compile(
+          "^Name$|^Mode\\.|^TaskTemplate\\.Placement\\.Platforms|(ForceUpdate|SecretID|ConfigID)$");
 
-  private static final Pattern NEXT_WORD = Pattern.compile("(?<=[a-z])(?=[A-Z])|\\.");
+  private static final Pattern NEXT_WORD = Pattern.compile("(?<=[a-z])(?=[A-Z])");
   private static final Pattern UNIT = Pattern.compile("Nano(?=CPUs)|Bytes");
 
   private final List<Fact> facts = new ArrayList<>();
@@ -58,19 +58,26 @@ final class SettingsText {
     var settings = new TreeMap<String, Map<String, List<String>>>();
     for (var field :
         RevisionDiff.between(state, ServiceSpec.getDefaultInstance(), service.getSpec())) {
-      var path = PATH.matcher(NAMESAKE.matcher(field.getPath()).replaceFirst("$1$2"));
-      if (!path.matches() || !field.hasAfter() || LEFT_OUT.matcher(field.getPath()).find()) {
+      if (!field.hasAfter() || LEFT_OUT.matcher(field.getPath()).find()) {
         continue;
       }
-      var key = Objects.requireNonNullElse(path.group(2), "");
+      var steps = new ArrayDeque<>(field.getStepsList());
+      var group = "";
+      while (steps.size() > 1 && GROUPS.contains(steps.getFirst())) {
+        group = steps.removeFirst();
+      }
+      var name = steps.removeFirst();
+      var key = !steps.isEmpty() && isKey(steps.getFirst()) ? words(steps.removeFirst()) : "";
       var values =
           settings
-              .computeIfAbsent(path.group(1), _ -> new TreeMap<>())
+              .computeIfAbsent(
+                  NAMESAKES.getOrDefault(group + "." + name, name), _ -> new TreeMap<>())
               .computeIfAbsent(key, _ -> new ArrayList<>());
-      if (path.group(3).isEmpty()) {
+      if (steps.isEmpty()) {
         values.add(field.getAfter());
-      } else if (!field.getAfter().equals(key)) {
-        values.add(words(path.group(3)) + " " + field.getAfter());
+      } else if (!field.getAfter().equals(key) || steps.getLast().equals("Source")) {
+        var rest = String.join(" ", steps.stream().map(SettingsText::words).toList());
+        values.add(rest + (isKey(steps.getLast()) ? "=" : " ") + field.getAfter());
       }
     }
     settings.forEach(
@@ -81,11 +88,15 @@ final class SettingsText {
     return sheet.facts;
   }
 
-  /// Spells out a path: `FailureAction` becomes `failure action`. A key in brackets is user text.
-  private static String words(String path) {
-    var parts = path.split("(?=\\[)", 2);
-    var words = NEXT_WORD.matcher(UNIT.matcher(parts[0]).replaceAll("")).replaceAll(" ");
-    return LetterCase.lower(words) + (parts.length == 2 ? parts[1] : "");
+  private static boolean isKey(String step) {
+    return step.startsWith("[");
+  }
+
+  /// Spells out a step of a path: `FailureAction` becomes `failure action`. A key is user text.
+  private static String words(String step) {
+    return isKey(step)
+        ? step.substring(1, step.length() - 1)
+        : LetterCase.lower(NEXT_WORD.matcher(UNIT.matcher(step).replaceAll("")).replaceAll(" "));
   }
 
   /// An element, such as a mount, has one line.

@@ -27,13 +27,13 @@ import dev.skein.proto.v1.SecretReference;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Ulimit;
 import java.math.BigDecimal;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -60,15 +60,15 @@ final class SpecDiff {
           "VolumeBackupConfig.consistency", "freeze");
 
   /// Stands for the order of ports where a task notices it.
-  private static final String FIRST_PORT = "EndpointSpec.FirstPort";
+  private static final List<String> FIRST_PORT = List.of("EndpointSpec", "FirstPort");
 
   private static final Set<String> UNORDERED =
       Set.of("capability_add", "capability_drop", "hosts", "aliases", "constraints");
+
   /// Differences end up in the logs of CI, and many projects keep passwords in variables. This
-  /// finds the paths of such variables, labels and options.
+  /// finds the keys of such variables, labels and options.
   private static final Pattern SECRET_KEY =
-      Pattern.compile(
-          "(?i)\\[[^\\[]{0,200}(pass|pwd|secret|token|key|credential|auth|salt|private|dsn)[^\\[]{0,200}]$");
+      Pattern.compile("(?is)^\\[.*(pass|pwd|secret|token|key|credential|auth|salt|private|dsn)");
 
   /// The paths of values that may hold anything.
   private static final Pattern FREE_TEXT =
@@ -81,7 +81,8 @@ final class SpecDiff {
 
   private static final List<String> SIZES = List.of("B", "KiB", "MiB", "GiB", "TiB");
 
-  private final Map<String, String> values = new LinkedHashMap<>();
+  /// By the steps of their paths; see [FieldChange#getStepsList].
+  private final Map<List<String>, String> values = new LinkedHashMap<>();
 
   private SpecDiff() {}
 
@@ -97,24 +98,32 @@ final class SpecDiff {
       was.put(FIRST_PORT, key(old.getEndpointSpec().getPorts(0), 0));
       is.put(FIRST_PORT, key(next.getEndpointSpec().getPorts(0), 0));
     }
-    var paths = new TreeSet<>(was.keySet());
+    var paths = new HashSet<>(was.keySet());
     paths.addAll(is.keySet());
     return paths.stream()
         .filter(path -> !Objects.equals(was.get(path), is.get(path)))
         .map(path -> change(path, was.get(path), is.get(path)))
+        .sorted(Comparator.comparing(FieldChange::getPath))
         .toList();
   }
 
-  static FieldChange change(String path, @Nullable String before, @Nullable String after) {
+  static FieldChange change(String field, @Nullable String before, @Nullable String after) {
+    return change(List.of(field), before, after);
+  }
+
+  private static FieldChange change(
+      List<String> steps, @Nullable String before, @Nullable String after) {
+    var parts = steps.stream().map(step -> step.startsWith("[") ? step : "." + step);
+    var path = parts.collect(Collectors.joining()).substring(1);
     // The id of a new version is chosen only by the real deployment.
     var isVersion = path.endsWith("].SecretID") || path.endsWith("].ConfigID");
     var isHidden =
         path.endsWith(".UserData")
-            || SECRET_KEY.matcher(path).find()
+            || SECRET_KEY.matcher(steps.getLast()).find()
             || (FREE_TEXT.matcher(path).find()
                 && Stream.of(before, after)
                     .anyMatch(each -> each != null && SECRET_TEXT.matcher(each).find()));
-    var change = FieldChange.newBuilder().setPath(path);
+    var change = FieldChange.newBuilder().setPath(path).addAllSteps(steps);
     if (before != null) {
       var shown = isHidden ? "(hidden)" : shortened(before, VALUE_CHARACTERS);
       change.setBefore(isVersion ? "(present version)" : shown);
@@ -144,9 +153,9 @@ final class SpecDiff {
     return count + SIZES.get(unit);
   }
 
-  private static Map<String, String> flattened(Message spec) {
+  private static Map<List<String>, String> flattened(Message spec) {
     var diff = new SpecDiff();
-    diff.addFields("", spec instanceof ServiceSpec service ? compared(service) : spec);
+    diff.addFields(List.of(), spec instanceof ServiceSpec service ? compared(service) : spec);
     return diff.values;
   }
 
@@ -158,11 +167,15 @@ final class SpecDiff {
     return spec.build();
   }
 
-  private void addFields(String prefix, Message message) {
+  private static List<String> below(List<String> path, String step) {
+    return Stream.concat(path.stream(), Stream.of(step)).toList();
+  }
+
+  private void addFields(List<String> prefix, Message message) {
     for (var entry : message.getAllFields().entrySet()) {
       var field = entry.getKey();
       var name = field.getJsonName();
-      var path = prefix + Character.toUpperCase(name.charAt(0)) + name.substring(1);
+      var path = below(prefix, Character.toUpperCase(name.charAt(0)) + name.substring(1));
       if (entry.getValue() instanceof List<?> list) {
         addList(path, field, list);
       } else {
@@ -171,10 +184,10 @@ final class SpecDiff {
     }
   }
 
-  private void add(String path, FieldDescriptor field, Object value) {
+  private void add(List<String> path, FieldDescriptor field, Object value) {
     if (value instanceof Message inner && !(value instanceof com.google.protobuf.Duration)) {
       var before = values.size();
-      addFields(path + ".", inner);
+      addFields(path, inner);
       if (values.size() == before && field.getRealContainingOneof() != null) {
         values.put(path, "{}");
       }
@@ -186,7 +199,7 @@ final class SpecDiff {
     }
   }
 
-  private void addList(String path, FieldDescriptor field, List<?> list) {
+  private void addList(List<String> path, FieldDescriptor field, List<?> list) {
     if (field.getJavaType() != FieldDescriptor.JavaType.MESSAGE && !field.getName().equals("env")) {
       var words = list.stream().map(each -> new JsonPrimitive(each.toString()).toString());
       var ordered = UNORDERED.contains(field.getName()) ? words.sorted() : words;
@@ -197,16 +210,16 @@ final class SpecDiff {
     for (var each : list) {
       switch (each) {
         case MapEntry<?, ?> entry ->
-            values.put(path + "[" + entry.getKey() + "]", entry.getValue().toString());
+            values.put(below(path, "[" + entry.getKey() + "]"), entry.getValue().toString());
         case String variable -> {
           var parts = variable.split("=", 2);
-          values.put(path + "[" + parts[0] + "]", parts.length == 2 ? parts[1] : "(unset)");
+          values.put(below(path, "[" + parts[0] + "]"), parts.length == 2 ? parts[1] : "(unset)");
         }
         default -> {
           var key = key(each, keys.size());
           key = keys.add(key) ? key : key + " #" + keys.size();
           keys.add(key);
-          add(path + "[" + key + "]", field, each);
+          add(below(path, "[" + key + "]"), field, each);
         }
       }
     }

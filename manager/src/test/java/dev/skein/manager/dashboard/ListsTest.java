@@ -209,4 +209,25 @@ final class ListsTest {
             "Runtime | process",
             "Update config | parallelism 2");
   }
+
+  @Test
+  void keysWithDotsBracketsAndSlashesStayWholeInTheFacts() {
+    var spec = replicated("web", 1).putLabels("x.Placement.Platforms", "].y[");
+    var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder().addEnv("PASS[0]=x");
+    var data = container.addMountsBuilder().setSource("shop_data").setTarget("/data");
+    data.getVolumeOptionsBuilder().putLabels("com.docker.stack.namespace", "shop");
+    var odd = container.addMountsBuilder().setSource("odd").setTarget("/a].Source[b");
+    odd.getVolumeOptionsBuilder().putLabels("k[0].x/y", "[v].w");
+    container.addMountsBuilder().setSource("/same").setTarget("/same");
+    world.create(spec);
+
+    assertThat(user.service("web").getFactsList())
+        .flatExtracting(fact -> fact.getValuesList())
+        .contains(
+            "PASS[0]: (hidden)",
+            "x.Placement.Platforms: ].y[",
+            "/data: source shop_data, volume options labels com.docker.stack.namespace=shop",
+            "/a].Source[b: source odd, volume options labels k[0].x/y=[v].w",
+            "/same: source /same");
+  }
 }

@@ -151,6 +151,9 @@ public final class ProgramSurface {
         }
       };
     }
+    if (!type.isInterface()) {
+      return null;
+    }
     return Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (_, _, _) -> null);
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.model;
 
+import dev.skein.proto.v1.RouteTarget;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
@@ -63,6 +64,15 @@ public final class Routes {
       return route.getTls();
     }
     return isPrivate(route.getHost()) ? RouteTls.ROUTE_TLS_INTERNAL : RouteTls.ROUTE_TLS_ACME;
+  }
+
+  /// The port to which the route leads, with what the replicas must speak there.
+  public static RouteTarget target(Route route) {
+    return RouteTarget.newBuilder()
+        .setPort(route.getTargetPort())
+        .setTls(route.getTls() == RouteTls.ROUTE_TLS_PASSTHROUGH)
+        .setHost(route.getHost())
+        .build();
   }
 
   /// The name of the certificate that nodes serve for the route; null if they don't end its TLS.

@@ -1,5 +1,6 @@
 package dev.skein.worker;
 
+import dev.skein.worker.route.RouteProber;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.ingress.EndpointTable;
@@ -80,6 +81,7 @@ public final class WorkerNode implements AutoCloseable {
   private final IngressMesh mesh;
   private final MeshDriver driver;
   private final NodeRouting routing;
+  private final RouteProber prober;
   private final NodeNetworks networks;
   private final InProcessGrpcServer local;
   private final NodeDescriber describer;
@@ -147,6 +149,9 @@ public final class WorkerNode implements AutoCloseable {
     volumes = new NodeVolumes(config, transfers, runtimes, migrator, leader);
     mesh = NodeMesh.open(config, networks, blocking);
     routing = new NodeRouting(mesh::route, routingStore);
+    prober =
+        new RouteProber(
+            id -> agent.join().task(id), (id, result) -> agent.join().routeProbed(id, result));
     describer =
         new NodeDescriber(
             config.version(),
@@ -236,7 +241,7 @@ public final class WorkerNode implements AutoCloseable {
               runtimes.byName(),
               networks,
               migrator,
-              driver.andThen(routing::tableChanged),
+              driver.andThen(routing::tableChanged).andThen(prober::tableChanged),
               FileJournal.open(config.directory().resolve(JOURNAL)),
               description(),
               listener);
@@ -503,6 +508,7 @@ public final class WorkerNode implements AutoCloseable {
     if (present != null) {
       present.close();
     }
+    prober.close();
     routing.close();
     if (leaving) {
       mesh.leave();

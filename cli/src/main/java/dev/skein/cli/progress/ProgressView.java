@@ -71,8 +71,13 @@ final class ProgressView {
     String message = progress.getMessage();
     return switch (progress.getState()) {
       case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE ->
-          message.isEmpty() ? "Service " + serviceId + " converged" : message;
+          progress.getRouteUnanswered()
+              ? "The tasks run, but a route does not answer"
+              : message.isEmpty() ? "Service " + serviceId + " converged" : message;
       case CONVERGENCE_STATE_VERIFYING -> {
+        if (progress.getRouteUnanswered()) {
+          yield message;
+        }
         long seconds =
             progress.getStableIn().getSeconds() + Integer.signum(progress.getStableIn().getNanos());
         yield "Waiting "

@@ -77,6 +77,9 @@ public final class ServiceProgress {
       advised = advised || advise(context, client, answer);
       switch (answer.getState()) {
         case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE -> {
+          if (answer.getRouteUnanswered()) {
+            context.warn(answer.getMessage());
+          }
           return ExitCode.SUCCESS;
         }
         case CONVERGENCE_STATE_FAILED -> {

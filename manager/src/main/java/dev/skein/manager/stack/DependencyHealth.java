@@ -94,7 +94,12 @@ final class DependencyHealth {
         : convergence.getMessage();
   }
 
-  /// What is left of the monitoring period.
+  /// Whether its tasks are stable, and only a route is still awaited.
+  boolean awaitsRoute() {
+    return convergence.getRouteUnanswered() && stableIn().isPositive();
+  }
+
+  /// What is left of the monitoring period, or of the wait for a route.
   Duration stableIn() {
     return Times.duration(convergence.getStableIn());
   }

@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.plan.RecordedWait;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_DONE;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
@@ -84,8 +85,17 @@ final class DeploymentTracker {
       status
           .setState(STACK_SERVICE_STATE_FAILED)
           .setMessage(service.getUpdateStatus().getMessage());
+    } else if (health.awaitsRoute() && isOverdue()) {
+      // The timeout ends the wait for a route, and does not fail the deployment for it.
+      status.setState(STACK_SERVICE_STATE_DONE);
     }
     return new Member(wanted, status, health);
+  }
+
+  private boolean isOverdue() {
+    var revision = Stacks.latest(stack);
+    var begin = Times.instant(revision.getCreatedAt());
+    return !new RecordedWait(begin, Times.duration(revision.getTimeout())).end(now).isAfter(now);
   }
 
   private Member pending(StackService wanted) {

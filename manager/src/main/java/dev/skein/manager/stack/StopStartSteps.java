@@ -138,7 +138,7 @@ final class StopStartSteps {
     if (!service.getStopped()) {
       var health = new DependencyHealth(state, service, now);
       return health.state() == StackServiceState.STACK_SERVICE_STATE_VERIFYING
-          ? waiting(name, "the end of its monitoring period")
+          ? waiting(name, health.awaitsRoute() ? "its routes" : "the end of its monitoring period")
           : health.status().build();
     }
     var unmet = needs(name).filter(each -> !holds(each)).findFirst();

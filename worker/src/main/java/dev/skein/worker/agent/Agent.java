@@ -1,5 +1,6 @@
 package dev.skein.worker.agent;
 
+import dev.skein.proto.v1.RouteProbe;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.overlay.TaskNetwork;
@@ -183,6 +184,11 @@ public final class Agent implements AutoCloseable {
   /// Reports that a client waits at this node's mesh for a service without a replica.
   public void meshWaits(String serviceId) {
     post(new AgentEvent.MeshWaits(serviceId));
+  }
+
+  /// Puts the result of a probe of a route's port into a task's status.
+  public void routeProbed(String taskId, RouteProbe result) {
+    post(new AgentEvent.OfTask(taskId, new TaskEvent.RouteProbed(result)));
   }
 
   /// Sends the node's current usage to the managers; dropped without a session.

@@ -134,11 +134,8 @@ final class StackDeployCommands {
         request.getContent().getServicesList().stream().map(each -> each.getSpec().getName());
     DevClusterFinder.portWarnings(client.endpoint(), context.environment(), services.toList())
         .forEach(context::warn);
-    if (code == ExitCode.SUCCESS
-        && !arguments.is("quiet")
-        && !arguments.is("detach")
-        && hasRoutes(request)) {
-      printUrls(context, stack);
+    if (code == ExitCode.SUCCESS && !arguments.is("detach") && hasRoutes(request)) {
+      printRoutes(context, stack, arguments.is("quiet"));
     }
     return code;
   }
@@ -152,12 +149,20 @@ final class StackDeployCommands {
                     || spec.getLabelsMap().keySet().stream().anyMatch(LabelRoutes::isKey));
   }
 
-  private static void printUrls(CommandContext context, String stack) {
+  /// Prints the URL of each route that answers, and warns of the others.
+  private static void printRoutes(CommandContext context, String stack, boolean quiet) {
     try (var client = context.client()) {
       var routes = client.get("/skein/v1/routes", RouteList.getDefaultInstance());
       for (var service : StackLookup.services(client, stack)) {
         for (var route : routes.getRoutesList()) {
-          if (route.getServiceId().equals(service.getId())) {
+          if (!route.getServiceId().equals(service.getId())) {
+            continue;
+          }
+          if (!route.getUnanswered().isEmpty()) {
+            context.warn(
+                "route %s%s does not answer: %s"
+                    .formatted(route.getHost(), route.getPath(), route.getUnanswered()));
+          } else if (!quiet) {
             context.announce(route.getServiceName() + " is at " + route.getUrl());
           }
         }

@@ -1,5 +1,7 @@
 package dev.skein.manager.service.query;
 
+import dev.skein.manager.route.state.RouteReplicas;
+import dev.skein.manager.route.state.RouteWait;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.RequirementsCache;
@@ -79,6 +81,9 @@ public final class Convergence {
     var decided =
         new ConvergenceRules(ObjectView.service(service), request, explanation, answer)
             .decide(stableFor(achieved, request, now));
+    if (!isJob && isDone(decided)) {
+      return withRoutes(decided, new RouteReplicas(service, achieved, now));
+    }
     var lost =
         decided.getState() == ConvergenceState.CONVERGENCE_STATE_PROGRESSING ? lostReplica() : null;
     return lost == null
@@ -88,6 +93,28 @@ public final class Convergence {
             .setWaitsForRemovedNode(true)
             .setMessage("the node of a replica was removed: " + lost)
             .build();
+  }
+
+  private static boolean isDone(ServiceConvergence decided) {
+    return decided.getState() == ConvergenceState.CONVERGENCE_STATE_CONVERGED
+        || decided.getState() == ConvergenceState.CONVERGENCE_STATE_IDLE;
+  }
+
+  /// A route that does not answer prolongs the verification, and then leaves a warning. It fails
+  /// nothing, because no probe can tell a wrong port from an application that starts very slowly.
+  private ServiceConvergence withRoutes(ServiceConvergence decided, RouteReplicas replicas) {
+    var wait = RouteWait.of(state, replicas);
+    if (wait == null) {
+      return decided;
+    }
+    var answer = decided.toBuilder().setRouteUnanswered(true).setMessage(wait.message());
+    if (wait.left().isPositive()) {
+      answer.setState(ConvergenceState.CONVERGENCE_STATE_VERIFYING);
+      answer.setStableIn(Times.proto(wait.left()));
+    } else if (!decided.getMessage().isEmpty()) {
+      answer.setMessage(decided.getMessage() + "; " + wait.message());
+    }
+    return answer.build();
   }
 
   /// Describes a replica that waits for a removed node, and that no restore is about to free.

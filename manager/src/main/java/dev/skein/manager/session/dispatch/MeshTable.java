@@ -1,5 +1,9 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.model.FeatureLevels;
+import java.util.HashSet;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.RouteTarget;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.route.state.RouteReferences;
@@ -81,6 +85,10 @@ final class MeshTable {
       if (change.is(Kinds.CLUSTER) || change.is(Kinds.NODE)) {
         dirty.add(Routes.API_SERVICE);
       }
+      if (change.of(Kinds.CLUSTER) instanceof ObjectChange<Cluster>(_, var before, var after)
+          && FeatureLevels.level(before) != FeatureLevels.level(after)) {
+        dirty.addAll(services.keySet());
+      }
       var task = change.of(Kinds.TASK);
       if (task != null) {
         if (isVisible(task.before()) || isVisible(task.after())) {
@@ -161,6 +169,13 @@ final class MeshTable {
     var spec = service.getSpec();
     if (!service.getPendingDelete()) {
       mesh.addAllRoutes(spec.getRoutesList());
+      if (FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE) {
+        var seen = new HashSet<RouteTarget>();
+        spec.getRoutesList().stream()
+            .map(Routes::target)
+            .filter(target -> seen.add(target.toBuilder().clearHost().build()))
+            .forEach(mesh::addRouteTargets);
+      }
     }
     // The ports of removed routes stay, for the requests that are under way.
     var targets = new LinkedHashSet<>(spec.getEndpointSpec().getRoutePortsList());

@@ -1,5 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.proto.v1.RouteProbeResult;
+import dev.skein.proto.v1.RouteProbe;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
@@ -39,6 +41,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
   private static final int ROOTS_CHARS = 2_048;
 
   private static final int FORMER_NODES = 8;
+  private static final int LISTENING_PORTS = 8;
   private static final int WIREGUARD_KEY_BYTES = 32;
 
   // ---- Node descriptions
@@ -88,6 +91,13 @@ record NodeReportSanitizer(ReportSanitizer intake) {
       taken.setVolumes(VolumeReportSanitizer.names(told.getVolumes()));
     }
     taken.addAllKeptDisks(VmReportSanitizer.disks(intake, told.getKeptDisksList()));
+    if (told.hasProxyOutage()) {
+      var outage = told.getProxyOutage();
+      taken
+          .getProxyOutageBuilder()
+          .setReason(intake.line("reason", outage.getReason(), ReportSanitizer.WORD_CHARS))
+          .setOverdue(outage.getOverdue());
+    }
     networks(told, taken);
     return taken.build();
   }
@@ -250,15 +260,31 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasVm()) {
       taken.setVm(VmReportSanitizer.status(intake, told.getVm()));
     }
+    taken.addAllRouteProbes(
+        intake.some("probes", told.getRouteProbesList(), NodeReportSanitizer::probe, each -> each));
     return taken.addAllPorts(intake.ports(told.getPortsList())).build();
+  }
+
+  private static @Nullable RouteProbe probe(RouteProbe told) {
+    if (told.getResult() == RouteProbeResult.UNRECOGNIZED || told.getResultValue() == 0) {
+      return null;
+    }
+    var taken = RouteProbe.newBuilder().setPort(told.getPort()).setTls(told.getTls());
+    told.getListeningList().stream().limit(LISTENING_PORTS).forEach(taken::addListening);
+    told.getLoopbackList().stream().limit(LISTENING_PORTS).forEach(taken::addLoopback);
+    return taken.setResult(told.getResult()).setAssignedPort(told.getAssignedPort()).build();
   }
 
   /// Converts the status to a form that a cluster of this feature level can store.
   static TaskStatus atLevel(int level, TaskStatus status) {
-    if (level >= Feature.FEATURE_MACHINES_VALUE) {
+    if (level >= Feature.FEATURE_PROJECTS_VALUE) {
       return status;
     }
-    var older = status.toBuilder().clearPorts().clearVm();
+    var older = status.toBuilder().clearRouteProbes();
+    if (level >= Feature.FEATURE_MACHINES_VALUE) {
+      return older.build();
+    }
+    older.clearPorts().clearVm();
     status.getPortsList().stream()
         .filter(
             port ->

@@ -1,5 +1,8 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.model.Times;
+import java.time.Duration;
+import dev.skein.proto.v1.RouteTraffic;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
@@ -12,6 +15,10 @@ import java.util.function.Predicate;
 ///
 /// @param intake collects the remarks
 record UsageSanitizer(ReportSanitizer intake) {
+  private static final int ROUTES_MAX = 256;
+  private static final int FAILURES_MAX = 4;
+  private static final int CAUSE_CHARS = 64;
+
   /// @param isTask whether a task belongs to the node
   /// @param isService whether a service exists
   NodeStats stats(NodeStats told, Predicate<String> isTask, Predicate<String> isService) {
@@ -31,6 +38,31 @@ record UsageSanitizer(ReportSanitizer intake) {
       if (isService.test(service.getServiceId()) && services.add(service.getServiceId())) {
         taken.addServices(traffic(service));
       }
+    }
+    var routes = told.getRoutesList().stream().filter(each -> isService.test(each.getServiceId()));
+    routes.limit(ROUTES_MAX).map(this::traffic).forEach(taken::addRoutes);
+    return taken.build();
+  }
+
+  private RouteTraffic traffic(RouteTraffic told) {
+    var answers = intake.amount("answers", told.getAnswers());
+    var taken =
+        RouteTraffic.newBuilder()
+            .setServiceId(told.getServiceId())
+            .setHost(intake.line("host", told.getHost(), ReportSanitizer.HOSTNAME_CHARS))
+            .setPath(intake.line("path", told.getPath(), ReportSanitizer.TEXT_CHARS))
+            .setAnswers(answers)
+            .setErrors(Math.min(answers, intake.amount("errors", told.getErrors())));
+    for (var failure : told.getFailuresList().stream().limit(FAILURES_MAX).toList()) {
+      var age = Math.clamp(failure.getAge().getSeconds(), 0, Duration.ofDays(1).toSeconds());
+      taken
+          .addFailuresBuilder()
+          .setCause(intake.line("cause", failure.getCause(), CAUSE_CHARS))
+          .setDetail(intake.line("detail", failure.getDetail(), ReportSanitizer.WORD_CHARS))
+          .setStatus(failure.getStatus())
+          .setTaskId(intake.line("task", failure.getTaskId(), CAUSE_CHARS))
+          .setCount(intake.amount("requests", failure.getCount()))
+          .setAge(Times.proto(Duration.ofSeconds(age)));
     }
     return taken.build();
   }

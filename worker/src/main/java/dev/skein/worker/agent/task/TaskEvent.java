@@ -1,5 +1,6 @@
 package dev.skein.worker.agent.task;
 
+import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
@@ -78,6 +79,9 @@ public sealed interface TaskEvent {
   ///
   /// @param output the probe's message for the user; unused when it passed
   record Probed(boolean healthy, String output) implements TaskEvent {}
+
+  /// The node has probed the port of one of its routes.
+  record RouteProbed(RouteProbe result) implements TaskEvent {}
 
   /// Stopping it failed; it is tried again.
   record StopFailed(String reason) implements TaskEvent {}

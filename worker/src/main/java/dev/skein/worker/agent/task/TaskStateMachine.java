@@ -1,5 +1,6 @@
 package dev.skein.worker.agent.task;
 
+import dev.skein.proto.v1.RouteProbe;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AssignedTask;
@@ -165,6 +166,8 @@ public final class TaskStateMachine {
               ? task
               : ended(task.withOperation(Operation.NONE), exited, now);
       case TaskEvent.Probed(var healthy, var output) -> probed(task, healthy, output, now);
+      case TaskEvent.RouteProbed(var result) ->
+          task.state() == TaskState.TASK_STATE_RUNNING ? routeProbed(task, result) : task;
       case TaskEvent.StopFailed(var reason) ->
           task.operation() == Operation.STOP ? retryLater(task, reason, now) : task;
       case TaskEvent.Removed() ->
@@ -252,6 +255,18 @@ public final class TaskStateMachine {
             .setErr(cut(next.problem(check)))
             .build();
     return runs.withStatus(status).withHealth(next);
+  }
+
+  /// Replaces the port's earlier result. No result ever stops the task.
+  private static WorkerTask routeProbed(WorkerTask task, RouteProbe result) {
+    var status = task.status().toBuilder();
+    for (var i = 0; i < status.getRouteProbesCount(); i++) {
+      var earlier = status.getRouteProbes(i);
+      if (earlier.getPort() == result.getPort() && earlier.getTls() == result.getTls()) {
+        return task.withStatus(status.setRouteProbes(i, result).build());
+      }
+    }
+    return task.withStatus(status.addRouteProbes(result).build());
   }
 
   /// All processes of the task have ended; chooses the terminal state.

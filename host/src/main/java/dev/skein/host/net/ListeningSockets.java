@@ -1,0 +1,81 @@
+package dev.skein.host.net;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/// Finds the TCP addresses at which a process and its descendants listen, in `/proc`.
+public final class ListeningSockets {
+  private static final String LISTEN = "0A";
+
+  /// The search ends after this many descriptors of one process. Servers listen early.
+  private static final int DESCRIPTORS_MAX = 1_024;
+
+  private ListeningSockets() {}
+
+  /// Leaves out what it can't read, such as the sockets of a process that has just ended.
+  public static List<InetSocketAddress> of(long pid) {
+    var held = new HashSet<String>();
+    ProcessHandle.of(pid).stream()
+        .flatMap(process -> Stream.concat(Stream.of(process), process.descendants()))
+        .forEach(process -> addDescriptors(process.pid(), held));
+    var found = new ArrayList<InetSocketAddress>();
+    for (var table : List.of("tcp", "tcp6")) {
+      try (var lines = Files.lines(Path.of("/proc/" + pid + "/net", table))) {
+        // The kernel lists the listening sockets before the connections.
+        lines
+            .skip(1)
+            .map(line -> List.of(line.strip().split(" +")))
+            .takeWhile(fields -> fields.get(3).equals(LISTEN))
+            .filter(fields -> held.contains("socket:[" + fields.get(9) + "]"))
+            .forEach(fields -> found.add(address(fields.get(1))));
+      } catch (IOException | UncheckedIOException e) {
+        // The process has ended, or the kernel has no IPv6.
+      }
+    }
+    return found;
+  }
+
+  private static void addDescriptors(long pid, Set<String> targets) {
+    try (var descriptors = Files.list(Path.of("/proc/" + pid + "/fd"))) {
+      descriptors.limit(DESCRIPTORS_MAX).forEach(link -> targets.add(target(link)));
+    } catch (IOException | UncheckedIOException e) {
+      // The process has ended, or belongs to another user.
+    }
+  }
+
+  private static String target(Path link) {
+    try {
+      return Files.readSymbolicLink(link).toString();
+    } catch (IOException closed) {
+      return "";
+    }
+  }
+
+  /// The kernel prints an address as words of 32 bits in the machine's byte order.
+  private static InetSocketAddress address(String text) {
+    var colon = text.indexOf(':');
+    var bytes = ByteBuffer.allocate(colon / 2).order(ByteOrder.nativeOrder());
+    for (var at = 0; at < colon; at += 8) {
+      bytes.putInt(HexFormat.fromHexDigits(text, at, at + 8));
+    }
+    try {
+      var port = HexFormat.fromHexDigits(text, colon + 1, text.length());
+      return new InetSocketAddress(InetAddress.getByAddress(bytes.array()), port);
+    } catch (UnknownHostException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

@@ -1,0 +1,164 @@
+package dev.skein.manager.route.state;
+
+import dev.skein.model.NodeStates;
+import dev.skein.model.Routes;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteProbe;
+import dev.skein.proto.v1.RouteProbeResult;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Says which running replicas of a service do not answer its routes, by their nodes' probes. Pure.
+///
+/// @param tasks the tasks to which the proxies send requests
+public record RouteReplicas(Service service, List<Task> tasks, Instant now) {
+  /// How long a task may refuse a route's port if it seems to be up: it listens on another port,
+  /// or has passed its health check. Deployments wait as long for any task.
+  public static final Duration PATIENCE = Duration.ofSeconds(30);
+
+  /// How long a task may refuse a route's port if nothing says that it is up.
+  private static final Duration START = Duration.ofSeconds(90);
+
+  private static final Duration BOOT = Duration.ofMinutes(5);
+
+  public static RouteReplicas of(ClusterState state, Service service, Instant now) {
+    var tasks =
+        state.tasksOfService(service.getId()).stream()
+            .filter(task -> TaskStates.isRunning(task) && TaskStates.wantsToRun(task))
+            .filter(task -> isUp(state, task))
+            .toList();
+    return new RouteReplicas(service, tasks, now);
+  }
+
+  private static boolean isUp(ClusterState state, Task task) {
+    var node = state.node(task.getNodeId());
+    return node != null && !NodeStates.isDown(node);
+  }
+
+  /// What the task's node has found at the route's port; null if it has not told.
+  public static @Nullable RouteProbe probe(Task task, Route route) {
+    var target = Routes.target(route);
+    for (var probe : task.getStatus().getRouteProbesList()) {
+      if (probe.getPort() == target.getPort() && probe.getTls() == target.getTls()) {
+        return probe;
+      }
+    }
+    return null;
+  }
+
+  /// The tasks that are known not to answer. A backup's freeze is no fault.
+  public List<Task> silent(Route route) {
+    return tasks.stream()
+        .filter(task -> !task.hasFrozenUntil() && isFault(probe(task, route)))
+        .toList();
+  }
+
+  private static boolean isFault(@Nullable RouteProbe probe) {
+    return probe != null && probe.getResult() != RouteProbeResult.ROUTE_PROBE_RESULT_ANSWERS;
+  }
+
+  /// Describes one of the [#silent] tasks, if possible one whose start is over; null without any.
+  public @Nullable RouteFault fault(Route route) {
+    var silent = silent(route);
+    var first =
+        silent.stream()
+            .min(
+                Comparator.comparing((Task task) -> isStarting(task, probe(task, route)))
+                    .thenComparing(Task::getSlot)
+                    .thenComparing(Task::getId))
+            .orElse(null);
+    var probe = first == null ? null : probe(first, route);
+    if (first == null || probe == null) {
+      return null;
+    }
+    var cause =
+        "Replica %s.%s %s.%s"
+            .formatted(
+                service.getSpec().getName(),
+                first.getSlot() == 0 ? first.getNodeId() : first.getSlot(),
+                finding(probe),
+                tasks.size() == 1
+                    ? ""
+                    : " Of %d replicas, %d answer."
+                        .formatted(tasks.size(), tasks.size() - silent.size()));
+    return new RouteFault(cause, repair(route, probe), isStarting(first, probe));
+  }
+
+  private boolean isStarting(Task task, @Nullable RouteProbe probe) {
+    if (probe == null || !refuses(probe) || isOnLoopback(probe)) {
+      return false;
+    }
+    var seemsUp = probe.getListeningCount() > 0 || task.getStatus().hasHealth();
+    var limit = seemsUp ? PATIENCE : task.getStatus().hasVm() ? BOOT : START;
+    // A time that is far ahead comes from a wrong clock, and excuses nothing.
+    return Times.instant(task.getRunningSince()).until(now).abs().compareTo(limit) < 0;
+  }
+
+  private static boolean refuses(RouteProbe probe) {
+    return probe.getResult() == RouteProbeResult.ROUTE_PROBE_RESULT_REFUSES;
+  }
+
+  private static boolean isOnLoopback(RouteProbe probe) {
+    var port = probe.getAssignedPort() == 0 ? probe.getPort() : probe.getAssignedPort();
+    return probe.getLoopbackList().contains(port);
+  }
+
+  private static String finding(RouteProbe probe) {
+    if (!refuses(probe)) {
+      return (probe.getTls()
+              ? "does not speak TLS on port %d, where the route passes TLS through"
+              : "speaks TLS on port %d, where the route sends plain HTTP")
+          .formatted(probe.getPort());
+    }
+    var text = "refuses port " + probe.getPort();
+    if (probe.getAssignedPort() != 0) {
+      text += ", which is port %d on its node".formatted(probe.getAssignedPort());
+    }
+    if (isOnLoopback(probe)) {
+      return text + ": it listens there only on a loopback address";
+    }
+    if (probe.getListeningCount() > 0) {
+      return text + ": it listens on " + ports(probe.getListeningList());
+    }
+    return probe.getLoopbackCount() == 0
+        ? text
+        : text + ": it listens only on a loopback address, on " + ports(probe.getLoopbackList());
+  }
+
+  private static String ports(List<Integer> ports) {
+    return (ports.size() == 1 ? "port " : "the ports ")
+        + ports.stream().map(String::valueOf).collect(Collectors.joining(", "));
+  }
+
+  private String repair(Route route, RouteProbe probe) {
+    var name = service.getSpec().getName();
+    var change =
+        "change the route in the stack's file, or with \"skein service update --route-add %s:%s%s %s\"."
+            .formatted(
+                Routes.address(route),
+                probe.getListeningCount() == 1
+                    ? probe.getListening(0)
+                    : refuses(probe) ? "PORT" : probe.getPort(),
+                refuses(probe) || probe.getTls() ? "" : ",tls=passthrough",
+                name);
+    var logs = "see \"skein service logs %s\".".formatted(name);
+    if (!refuses(probe)) {
+      return "Turn its TLS %s, or %s".formatted(probe.getTls() ? "on" : "off", change);
+    }
+    if (probe.getAssignedPort() != 0) {
+      return "Make it listen on $SKEIN_ADDR:$SKEIN_PORT_%d, and %s"
+          .formatted(probe.getPort(), logs);
+    }
+    return "Make it listen on 0.0.0.0:%d, %s"
+        .formatted(probe.getPort(), isOnLoopback(probe) ? "and " + logs : "or " + change);
+  }
+}

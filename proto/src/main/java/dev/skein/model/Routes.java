@@ -1,10 +1,10 @@
 package dev.skein.model;
 
-import dev.skein.proto.v1.RouteTarget;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTarget;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.RoutingConfig;
 import java.time.Duration;

@@ -1,6 +1,5 @@
 package dev.skein.worker;
 
-import dev.skein.worker.route.RouteProber;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.ingress.EndpointTable;
@@ -35,6 +34,7 @@ import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.route.EncryptedRecord;
 import dev.skein.worker.route.NodeRouting;
 import dev.skein.worker.route.RouteMetrics;
+import dev.skein.worker.route.RouteProber;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
@@ -103,8 +103,8 @@ public final class WorkerNode implements AutoCloseable {
 
   /// Opens the runtimes; [#start] starts the worker.
   ///
-  /// @throws IOException if the directory can't be used, or the system lacks something that
-  ///     the runtimes need
+  /// @throws IOException if the directory can't be used, or the system lacks something that the
+  ///   runtimes need
   public WorkerNode(
       WorkerConfig config,
       TransferConfig transfer,

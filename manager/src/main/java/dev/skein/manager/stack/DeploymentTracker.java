@@ -1,12 +1,12 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.plan.RecordedWait;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_DONE;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_VERIFYING;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;

@@ -1,6 +1,5 @@
 package dev.skein.worker.agent;
 
-import dev.skein.proto.v1.RouteProbe;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.overlay.TaskNetwork;
@@ -10,6 +9,7 @@ import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.RouteProbe;
 import dev.skein.worker.agent.effect.HealthProber;
 import dev.skein.worker.agent.effect.MigrationTracker;
 import dev.skein.worker.agent.effect.TaskEffectExecutor;
@@ -86,7 +86,7 @@ public final class Agent implements AutoCloseable {
   ///
   /// @param runtimes the node's runtimes by name
   /// @param mesh applies a table to the routing mesh; called on the agent's thread, so must not
-  ///     block
+  ///   block
   /// @throws IOException if a runtime can't list its tasks
   public Agent(
       AgentConfig config,
@@ -204,7 +204,7 @@ public final class Agent implements AutoCloseable {
   /// Stops every task because the node leaves the cluster. New tasks are refused from now on.
   ///
   /// @return completes when no task runs and the managers know it, or refuse this node; bound the
-  ///     wait, because the managers may be unreachable
+  ///   wait, because the managers may be unreachable
   public CompletableFuture<Void> stopAllTasks() {
     stop(new AgentEvent.StopAll());
     return quiet;

@@ -1,5 +1,12 @@
 package dev.skein.cli.command.route;
 
+import dev.skein.cli.format.HumanUnits;
+import dev.skein.proto.v1.ProblemType;
+import dev.skein.proto.v1.Problem;
+import java.util.LinkedHashSet;
+import java.util.Locale;
+import java.util.ArrayList;
+import java.util.List;
 import com.google.protobuf.Message;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Listing;
@@ -33,8 +40,9 @@ public final class RouteCommands {
   private static Leaf ls() {
     return Leaf.of(
             "[OPTIONS]",
-            "List the routes of all services, with their healthy replicas and their certificates."
-                + " 'skein service explain' says why a certificate is missing.")
+            "List the routes of all services, with the replicas that answer and the certificates."
+                + " The routes' problems and the latest causes of the statuses 502, 503 and 504"
+                + " follow on standard error.")
         .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only hosts and paths"))
         .examples("skein route ls", "skein route ls --format '{{.URL}} {{.Problem}}'")
         .readOnly()
@@ -43,16 +51,59 @@ public final class RouteCommands {
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
+    var routes = get(client, PATH, RouteList.getDefaultInstance()).getRoutesList();
     var listing =
         new Listing<RouteSummary>("Route")
-            .column("Route", route -> route.getHost() + route.getPath())
+            .column("Route", RouteCommands::address)
             .column("Service", RouteSummary::getServiceName)
             .column("Replicas", each -> each.getHealthyReplicas() + "/" + each.getWantedReplicas())
             .column("Certificate", RouteSummary::getCertificate)
             .field("URL", RouteSummary::getUrl)
             .field("Problem", RouteSummary::getProblem)
-            .addAll(get(client, PATH, RouteList.getDefaultInstance()).getRoutesList());
-    return ListingFlags.print(context, arguments, listing.sortBy("Route"));
+            .field("Problems", route -> String.join(" ", problems(route)))
+            .field("Failures", route -> String.join("; ", failures(context, route)))
+            .addAll(routes);
+    var code = ListingFlags.print(context, arguments, listing.sortBy("Route"));
+    if (!arguments.is("quiet") && !arguments.has("format")) {
+      var notes = new LinkedHashSet<String>();
+      for (var route : routes) {
+        notes.addAll(problems(route));
+        notes.addAll(failures(context, route).stream().map(each -> address(route) + ": " + each).toList());
+      }
+      context.out().flush();
+      notes.forEach(context::printError);
+    }
+    return code;
+  }
+
+  private static String address(RouteSummary route) {
+    return route.getHost() + route.getPath();
+  }
+
+  /// A replica that may still be starting is no problem yet, but explains the count.
+  private static List<String> problems(RouteSummary route) {
+    var texts = new ArrayList<>(route.getProblemsList().stream().map(Problem::getText).toList());
+    var isListed =
+        route.getProblemsList().stream()
+            .anyMatch(each -> each.getType() == ProblemType.PROBLEM_TYPE_ROUTE_UNANSWERED);
+    if (!isListed && !route.getUnanswered().isEmpty()) {
+      texts.add(address(route) + ": " + route.getUnanswered());
+    }
+    return texts;
+  }
+
+  private static List<String> failures(CommandContext context, RouteSummary route) {
+    return route.getFailuresList().stream()
+        .map(
+            each ->
+                "status %d for %s, last %s on %s: %s"
+                    .formatted(
+                        each.getStatus(),
+                        HumanUnits.count(each.getCount(), "request"),
+                        HumanUnits.ago(each.getTime(), context.now()).toLowerCase(Locale.ROOT),
+                        each.getNode(),
+                        each.getDetail()))
+        .toList();
   }
 
   private static Leaf ca() {

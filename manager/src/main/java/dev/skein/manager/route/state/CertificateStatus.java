@@ -22,8 +22,16 @@ import org.jspecify.annotations.Nullable;
 /// @param issued from the source that the route asks for, so never an interim one
 /// @param brief for a column
 /// @param problem one line without a final period; empty if all is well
+/// @param fault the same in whole sentences; null if all is well
 public record CertificateStatus(
-    @Nullable IssuedCertificate issued, Health health, String brief, String problem) {
+    @Nullable IssuedCertificate issued,
+    Health health,
+    String brief,
+    String problem,
+    @Nullable RouteFault fault) {
+  /// How long a new certificate may wait without a failure before that is a problem.
+  private static final Duration ISSUE_TIME = Duration.ofMinutes(5);
+
   /// A certificate is near its end in the last quarter of its lifetime, but no earlier than this.
   /// The alert `SkeinRouteCertificateExpiring` has the same rule.
   private static final Duration NOTICE_MAX = Duration.ofDays(30);
@@ -38,13 +46,35 @@ public record CertificateStatus(
   /// The reason why a certificate can't be issued or replaced.
   ///
   /// @param isFault false if waiting is enough
-  private record Cause(boolean isFault, String brief, String words) {}
+  /// @param why a clause, or empty
+  /// @param advice a command in the imperative, or empty
+  private record Cause(boolean isFault, String brief, String why, String advice) {
+    Cause(boolean isFault, String brief, String why) {
+      this(isFault, brief, why, "");
+    }
+
+    String words() {
+      return why + (why.isEmpty() || advice.isEmpty() ? "" : "; ") + advice;
+    }
+
+    RouteFault fault(Route route, String what, boolean isStarting) {
+      var repair =
+          advice.isEmpty()
+              ? "check that %s leads to a serving node, and see \"skein route ls\""
+                  .formatted(route.getHost())
+              : advice;
+      return new RouteFault(
+          what + (why.isEmpty() ? "" : ": " + why) + ".",
+          Character.toUpperCase(repair.charAt(0)) + repair.substring(1) + ".",
+          isStarting);
+    }
+  }
 
   public static CertificateStatus of(ClusterState state, Route route, Instant now) {
     var name = Routes.certificateName(route);
     var tls = Routes.tls(route);
     if (name == null) {
-      return new CertificateStatus(null, Health.WELL, RouteText.name(tls), "");
+      return new CertificateStatus(null, Health.WELL, RouteText.name(tls), "", null);
     }
     var certificate = state.byName(Kinds.CERTIFICATE, name);
     certificate = certificate == null ? Certificate.getDefaultInstance() : certificate;
@@ -52,15 +82,16 @@ public record CertificateStatus(
     if (certificate.getIssued().getSource() == tls) {
       return present(route, certificate, cause, now);
     }
+    var what = " has no certificate" + (tls == RouteTls.ROUTE_TLS_ACME ? " from the CA" : "");
+    var isNew =
+        !certificate.hasCreatedAt()
+            || now.isBefore(Times.instant(certificate.getCreatedAt()).plus(ISSUE_TIME));
     return new CertificateStatus(
         null,
         cause.isFault() ? Health.FAILED : Health.AT_RISK,
         cause.brief(),
-        "%s has no certificate%s: %s"
-            .formatted(
-                route.getHost(),
-                tls == RouteTls.ROUTE_TLS_ACME ? " from the CA" : "",
-                cause.words()));
+        route.getHost() + what + ": " + cause.words(),
+        cause.fault(route, "Host " + route.getHost() + what, isNew && !cause.isFault()));
   }
 
   private static CertificateStatus present(
@@ -72,25 +103,28 @@ public record CertificateStatus(
             ? "secret " + route.getCertificateSecret()
             : RouteText.name(issued.getSource());
     var day = LocalDate.ofInstant(end, ZoneOffset.UTC);
-    var subject = "the certificate of " + route.getHost();
+    var subject = " certificate of " + route.getHost();
     if (now.isAfter(end)) {
+      var what = subject + " expired at " + end;
       return new CertificateStatus(
           issued,
           Health.FAILED,
           source + ", expired " + day,
-          "%s expired at %s: %s".formatted(subject, end, cause.words()));
+          "the" + what + ": " + cause.words(),
+          cause.fault(route, "The" + what, false));
     }
     var brief = source + ", until " + day;
     var isOverdue = cause.isFault() && isDue(certificate, now);
     if (!isOverdue && !isNearItsEnd(issued, now)) {
-      return new CertificateStatus(issued, Health.WELL, brief, "");
+      return new CertificateStatus(issued, Health.WELL, brief, "", null);
     }
+    var what = subject + (isOverdue ? " is not renewed and" : "") + " expires at " + end;
     return new CertificateStatus(
         issued,
         Health.AT_RISK,
         brief + (isOverdue ? ", renewal overdue" : ", ends soon"),
-        "%s %sexpires at %s: %s"
-            .formatted(subject, isOverdue ? "is not renewed and " : "", end, cause.words()));
+        "the" + what + ": " + cause.words(),
+        cause.fault(route, "The" + what, false));
   }
 
   /// A change of the ACME directory makes a certificate due at once.
@@ -118,6 +152,7 @@ public record CertificateStatus(
           new Cause(
               certificate.hasIssued() || state.byName(Kinds.SECRET, secret) == null,
               "waits for secret " + secret,
+              "",
               "store a valid chain with its key: \"skein secret update %s FILE\""
                   .formatted(secret));
       default -> new Cause(false, "waits for the leader", "the leader has yet to issue one");
@@ -129,7 +164,8 @@ public record CertificateStatus(
       return new Cause(
           true,
           "waits for --acme-agree-terms",
-          "the CA's terms are not agreed to; run \"skein swarm update --acme-agree-terms"
+          "the CA's terms are not agreed to",
+          "run \"skein swarm update --acme-agree-terms"
               + " --acme-email ADDRESS\"");
     }
     if (state.nodes().values().stream().noneMatch(node -> ClusterRoutes.serves(state, node))) {

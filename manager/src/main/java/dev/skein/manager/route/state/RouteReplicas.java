@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param tasks the tasks to which the proxies send requests
 public record RouteReplicas(Service service, List<Task> tasks, Instant now) {
-  /// How long a task may refuse a route's port if it seems to be up: it listens on another port,
-  /// or has passed its health check. Deployments wait as long for any task.
+  /// How long a task may refuse a route's port if it seems to be up: it listens on another port, or
+  /// has passed its health check. Deployments wait as long for any task.
   public static final Duration PATIENCE = Duration.ofSeconds(30);
 
   /// How long a task may refuse a route's port if nothing says that it is up.

@@ -1,13 +1,13 @@
 package dev.skein.manager.service.query;
 
-import dev.skein.manager.route.state.RouteReplicas;
-import dev.skein.manager.route.state.RouteWait;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.route.state.RouteReplicas;
+import dev.skein.manager.route.state.RouteWait;
 import dev.skein.manager.service.reconcile.GlobalServiceSlots;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;

@@ -1,7 +1,5 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.proto.v1.RouteProbeResult;
-import dev.skein.proto.v1.RouteProbe;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
@@ -22,6 +20,8 @@ import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.RouteProbe;
+import dev.skein.proto.v1.RouteProbeResult;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import java.nio.charset.StandardCharsets;

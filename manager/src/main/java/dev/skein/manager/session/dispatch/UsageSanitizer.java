@@ -1,13 +1,13 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.model.Times;
-import java.time.Duration;
-import dev.skein.proto.v1.RouteTraffic;
 import dev.skein.manager.session.feed.ReportSanitizer;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
+import dev.skein.proto.v1.RouteTraffic;
 import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskStats;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.function.Predicate;
 

@@ -1,9 +1,9 @@
 package dev.skein.worker.agent.task;
 
-import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.VmStatus;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskExit;

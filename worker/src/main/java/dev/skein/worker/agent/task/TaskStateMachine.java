@@ -1,10 +1,10 @@
 package dev.skein.worker.agent.task;
 
-import dev.skein.proto.v1.RouteProbe;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerStatus;
+import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.health.TaskHealth;
 import dev.skein.worker.agent.task.WorkerTask.Operation;
@@ -74,7 +74,7 @@ public final class TaskStateMachine {
   ///
   /// @param known the saved task
   /// @param running the runtime's record of the started task, running or ended; null when there is
-  ///     none
+  ///   none
   public static Step recovered(WorkerTask known, TaskEvent.@Nullable Started running, Instant now) {
     var saved = WorkerTask.idle(known.assignment(), known.status(), known.desired());
     var idle = known.gone() ? saved.withGone() : saved;

@@ -437,7 +437,7 @@ final class HttpsStoryTest {
   }
 
   /// A port below those that the kernel gives out, so that it stays free while a node restarts.
-  private static int freePortFrom(int first) {
+  static int freePortFrom(int first) {
     for (var port = first; ; port++) {
       try (var _ = new ServerSocket(port)) {
         return port;

@@ -70,13 +70,16 @@ public final class RouteProber implements AutoCloseable {
         }
       }
     }
-    for (var watch : List.copyOf(watches.keySet())) {
-      if (!wanted.remove(watch)) {
-        watches.remove(watch).interrupt();
-      }
-    }
+    watches.forEach(
+        (watch, thread) -> {
+          if (!wanted.contains(watch)) {
+            thread.interrupt();
+          }
+        });
+    watches.keySet().retainAll(wanted);
     for (var watch : wanted) {
-      watches.put(watch, Thread.ofVirtual().name("route-probe").start(() -> run(watch)));
+      watches.computeIfAbsent(
+          watch, _ -> Thread.ofVirtual().name("route-probe").start(() -> run(watch)));
     }
   }
 

@@ -1,14 +1,8 @@
 package dev.skein.cli.command.route;
 
-import dev.skein.cli.format.HumanUnits;
-import dev.skein.proto.v1.ProblemType;
-import dev.skein.proto.v1.Problem;
-import java.util.LinkedHashSet;
-import java.util.Locale;
-import java.util.ArrayList;
-import java.util.List;
 import com.google.protobuf.Message;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
@@ -19,10 +13,16 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteRoot;
 import dev.skein.proto.v1.RouteSummary;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
 
 /// `skein route …`
 public final class RouteCommands {
@@ -68,7 +68,8 @@ public final class RouteCommands {
       var notes = new LinkedHashSet<String>();
       for (var route : routes) {
         notes.addAll(problems(route));
-        notes.addAll(failures(context, route).stream().map(each -> address(route) + ": " + each).toList());
+        notes.addAll(
+            failures(context, route).stream().map(each -> address(route) + ": " + each).toList());
       }
       context.out().flush();
       notes.forEach(context::printError);

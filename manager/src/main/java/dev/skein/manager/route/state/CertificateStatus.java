@@ -165,8 +165,7 @@ public record CertificateStatus(
           true,
           "waits for --acme-agree-terms",
           "the CA's terms are not agreed to",
-          "run \"skein swarm update --acme-agree-terms"
-              + " --acme-email ADDRESS\"");
+          "run \"skein swarm update --acme-agree-terms" + " --acme-email ADDRESS\"");
     }
     if (state.nodes().values().stream().noneMatch(node -> ClusterRoutes.serves(state, node))) {
       return new Cause(

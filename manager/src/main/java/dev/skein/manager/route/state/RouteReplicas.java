@@ -73,7 +73,7 @@ public record RouteReplicas(Service service, List<Task> tasks, Instant now) {
         silent.stream()
             .min(
                 Comparator.comparing((Task task) -> isStarting(task, probe(task, route)))
-                    .thenComparing(Task::getSlot)
+                    .thenComparingInt(Task::getSlot)
                     .thenComparing(Task::getId))
             .orElse(null);
     var probe = first == null ? null : probe(first, route);

@@ -44,6 +44,7 @@ final class BackendService {
   final LongAdder retries = new LongAdder();
   final LongAdder refused = new LongAdder();
   final LatencyHistogram latency = new LatencyHistogram();
+  final RecentFailures failures = new RecentFailures();
   volatile Settings settings;
 
   /// Whether the table has dropped this backend. Requests under way still get their responses.
@@ -73,7 +74,7 @@ final class BackendService {
   }
 
   /// Returns the counters, or null for a route that was never used.
-  @Nullable HttpCounters counters() {
+  @Nullable HttpCounters counters(long nowNanos) {
     var counts = IntStream.range(0, STATUS_CLASSES).mapToObj(answers::get).toList();
     if (port == 0
         && requests.sum() + connections.sum() == 0
@@ -98,6 +99,7 @@ final class BackendService {
         .setRefused(refused.sum())
         .addAllLatencyBuckets(Arrays.stream(latency.counts()).boxed().toList())
         .setLatencyNanos((long) (latency.sumSeconds() * 1e9))
+        .addAllFailures(failures.list(nowNanos))
         .build();
   }
 }

@@ -53,6 +53,8 @@ final class Exchange {
   /// Null until it is connected.
   private @Nullable Upstream link;
 
+  private GatewayCause.@Nullable At failure;
+  private boolean hasDescriptor = true;
   private boolean repeatable;
   private boolean reusable;
   private boolean requestRead;
@@ -70,7 +72,9 @@ final class Exchange {
     arrivedNanos = loop.now();
   }
 
-  void start() {
+  /// @param descriptor whether the quota has room for a connection to a replica
+  void start(boolean descriptor) {
+    hasDescriptor = descriptor;
     repeatable = HopByHopRules.isRepeatable(request);
     HopByHopRules.removeHopHeaders(request);
     HopByHopRules.removeLookalikes(request);
@@ -102,6 +106,9 @@ final class Exchange {
         } else if (code >= 400) {
           loop.quota.refused("route");
         }
+        if (answer.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE)) {
+          failure = new GatewayCause.At(GatewayCause.TOO_MANY_PASSWORDS, null);
+        }
         answerItself(answer.status(), answer.response());
       }
     }
@@ -117,7 +124,13 @@ final class Exchange {
     }
     dispatch =
         new ReplicaDialer(this, connection, target, visit == null ? null : visit.preferredTask());
-    dispatch.connect();
+    if (hasDescriptor) {
+      dispatch.connect();
+    } else {
+      fail(
+          HttpResponseStatus.SERVICE_UNAVAILABLE,
+          new GatewayCause.At(GatewayCause.NO_DESCRIPTOR, null));
+    }
   }
 
   boolean isTunnel() {
@@ -214,13 +227,16 @@ final class Exchange {
     if (state != State.WAITING
         || !HopByHopRules.isValid(response)
         || (switches && !HopByHopRules.isUpgrade(request))) {
-      broken();
+      broken(GatewayCause.MALFORMED);
       return;
     }
     var used = requireNonNull(dispatch);
     if (switches || !HopByHopRules.isInterim(response)) {
       status = response.status().code();
-      used.target.answered(status);
+      if (status >= 502 && status <= 504) {
+        failure = used.blame(GatewayCause.REPLICA);
+      }
+      count(used.target);
       used.target.latency.addNanos(loop.now() - arrivedNanos);
     }
     if (HopByHopRules.isInterim(response)) {
@@ -263,7 +279,7 @@ final class Exchange {
       from.socket.pipeline().remove(HttpResponseDecoder.class);
       to.removeDecoder();
     } else {
-      broken();
+      broken(GatewayCause.MALFORMED);
     }
   }
 
@@ -272,21 +288,21 @@ final class Exchange {
     if (state == State.UPGRADED) {
       connection.socket.shutdownOutput(this::closeIfBothEnded);
     } else {
-      broken();
+      broken(GatewayCause.CLOSED);
     }
   }
 
   /// Handles the failure of the link. Of the requests that were sent, only idempotent ones are
   /// repeated.
-  void broken() {
+  void broken(GatewayCause cause) {
     if (state == State.CONNECTING) {
-      requireNonNull(dispatch).retry(true);
+      requireNonNull(dispatch).retry(cause, true);
     } else if (canRepeat()) {
       // Only once: the request itself may be what ends replicas.
       repeatable = false;
-      repeat();
+      repeat(cause);
     } else {
-      fail(HttpResponseStatus.BAD_GATEWAY);
+      fail(HttpResponseStatus.BAD_GATEWAY, cause);
     }
   }
 
@@ -294,18 +310,18 @@ final class Exchange {
   void declined() {
     if (state == State.CONNECTING || canRepeat()) {
       repeatable &= state == State.CONNECTING;
-      repeat();
+      repeat(GatewayCause.DECLINED);
     } else if (state == State.WAITING && !(client instanceof Http1Client)) {
       client.abort(true);
     } else {
-      fail(HttpResponseStatus.BAD_GATEWAY);
+      fail(HttpResponseStatus.BAD_GATEWAY, GatewayCause.DECLINED);
     }
   }
 
-  private void repeat() {
+  private void repeat(GatewayCause cause) {
     state = State.CONNECTING;
     link = null;
-    requireNonNull(dispatch).retry(false);
+    requireNonNull(dispatch).retry(cause, false);
   }
 
   boolean canRepeat() {
@@ -320,7 +336,7 @@ final class Exchange {
     long silent = nowNanos - movedNanos;
     if (state == State.WAITING && (requestRead || !link.isWritable())) {
       if (silent > dispatch.settings().responseNanos()) {
-        fail(HttpResponseStatus.GATEWAY_TIMEOUT);
+        fail(HttpResponseStatus.GATEWAY_TIMEOUT, GatewayCause.TIMEOUT);
       }
     } else if (state == State.WAITING && !ErrorPages.isGrpc(request)) {
       if (silent > loop.patienceNanos()) {
@@ -331,8 +347,18 @@ final class Exchange {
     }
   }
 
+  /// Fails because of the present replica.
+  void fail(HttpResponseStatus error, GatewayCause cause) {
+    fail(error, requireNonNull(dispatch).blame(cause));
+  }
+
+  void fail(HttpResponseStatus error, GatewayCause.At cause) {
+    failure = cause;
+    fail(error);
+  }
+
   /// Answers with an error; breaks the exchange off if another answer has begun.
-  void fail(HttpResponseStatus error) {
+  private void fail(HttpResponseStatus error) {
     if ((state == State.CONNECTING || state == State.WAITING) && !isTunnel()) {
       answerItself(error, connection.error(error, request));
     } else if (state != State.ENDED) {
@@ -353,7 +379,7 @@ final class Exchange {
     bytesOut = page.content().readableBytes();
     var target = dispatch != null ? dispatch.target : visit != null ? visit.target() : null;
     if (target != null) {
-      target.answered(status);
+      count(target);
     }
     end(false);
     client.begin(
@@ -361,6 +387,13 @@ final class Exchange {
         bytesOut == 0 || request.method().equals(HttpMethod.HEAD));
     client.send(new DefaultLastHttpContent(page.content()));
     client.answered();
+  }
+
+  private void count(BackendService target) {
+    target.answered(status);
+    if (failure != null) {
+      target.failures.add(failure, status, loop.now());
+    }
   }
 
   /// Cancels the request, unless it has ended.
@@ -376,9 +409,7 @@ final class Exchange {
     link = null;
     connection.used();
     if (visit != null && visit.route().getAccessLog()) {
-      var task = dispatch == null ? null : dispatch.taskId();
-      loop.table.listener.accessLog(
-          visit.logLine(loop.table.clock.instant(), status, bytesOut, task, loop.now()));
+      log(visit);
     }
     if (dispatch == null) {
       return;
@@ -395,6 +426,18 @@ final class Exchange {
       target.bytesFromClients.add(bytesIn);
       target.bytesToClients.add(bytesOut);
     }
+  }
+
+  private void log(RoutedRequest<BackendService> ended) {
+    var task = dispatch == null ? null : dispatch.taskId();
+    if (failure != null && failure.replica() != null) {
+      task = failure.replica().taskId;
+    }
+    var cause = failure == null ? null : failure.cause().word;
+    var detail = failure == null ? null : failure.detail();
+    var now = loop.table.clock.instant();
+    loop.table.listener.accessLog(
+        ended.logLine(now, status, bytesOut, task, cause, detail, loop.now()));
   }
 
   private static int size(Object part) {

@@ -86,15 +86,16 @@ final class Http1Client extends ChannelInboundHandlerAdapter
   private void next(Object first) {
     if (first instanceof ChannelInputShutdownEvent) {
       connection.finish();
-    } else if (!connection.share.tryReclaim()) {
-      ReferenceCountUtil.release(first);
-      refuse("connections", HttpResponseStatus.SERVICE_UNAVAILABLE);
     } else if (first instanceof HttpRequest request
         && request.decoderResult().isSuccess()
         && HopByHopRules.isValid(request)) {
-      keepAlive = HopByHopRules.isHttp11(request) && HttpUtil.isKeepAlive(request);
+      boolean room = connection.share.tryReclaim();
+      if (!room && connection.port() == null) {
+        connection.loop.quota.refused("connections");
+      }
+      keepAlive = room && HopByHopRules.isHttp11(request) && HttpUtil.isKeepAlive(request);
       exchange = new Exchange(connection, this, request);
-      exchange.start();
+      exchange.start(room);
     } else {
       var cause = first instanceof HttpObject part ? part.decoderResult().cause() : null;
       ReferenceCountUtil.release(first);

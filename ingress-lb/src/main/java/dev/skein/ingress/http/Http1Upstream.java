@@ -99,11 +99,11 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
     }
   }
 
-  private void broken() {
+  private void broken(GatewayCause cause) {
     var affected = exchange;
     close();
     if (affected != null) {
-      affected.broken();
+      affected.broken(cause);
     }
   }
 
@@ -114,10 +114,13 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
 
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {
-    if (exchange == null
-        || (message instanceof HttpObject part && part.decoderResult().isFailure())) {
+    if (exchange == null) {
       ReferenceCountUtil.release(message);
-      broken();
+      close();
+    } else if (message instanceof HttpObject part && part.decoderResult().isFailure()) {
+      var cause = GatewayCause.of(part.decoderResult().cause());
+      ReferenceCountUtil.release(message);
+      broken(cause);
     } else if (message instanceof HttpResponse response) {
       exchange.answer(response, false);
     } else {
@@ -153,15 +156,19 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
     loop.report(cause);
-    broken();
+    broken(GatewayCause.of(cause));
   }
 
   @Override
   public void channelInactive(ChannelHandlerContext context) {
-    broken();
+    broken(GatewayCause.CLOSED);
   }
 
   private final class Decoder extends HttpResponseDecoder {
+    private static final byte TLS_ALERT = 21;
+
+    private boolean begun;
+
     Decoder() {
       super(HopByHopRules.limits());
     }
@@ -173,7 +180,11 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
         // Unrequested bytes must not begin the next client's response.
         in.skipBytes(in.readableBytes());
         close();
+      } else if (!begun && in.getByte(in.readerIndex()) == TLS_ALERT) {
+        in.skipBytes(in.readableBytes());
+        broken(GatewayCause.TLS);
       } else {
+        begun = true;
         super.decode(context, in, out);
       }
     }

@@ -199,7 +199,7 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
         input.add(LastHttpContent.EMPTY_LAST_CONTENT);
       }
       exchange = new Exchange(connection, this, request);
-      exchange.start();
+      exchange.start(true);
     }
 
     void trailers(Http2Headers headers) {

@@ -32,6 +32,7 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
 
   private final Replica replica;
   private final ArrayDeque<Call> waiting = new ArrayDeque<>();
+  private GatewayCause connectFailure = GatewayCause.CLOSED;
   private boolean started;
   private boolean connected;
   private boolean failing;
@@ -87,6 +88,7 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
           @Override
           public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             loop.report(cause);
+            connectFailure = GatewayCause.of(cause);
             socket.closeNow();
           }
         });
@@ -103,9 +105,9 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
     for (var call = waiting.poll(); call != null; call = waiting.poll()) {
       var exchange = Objects.requireNonNull(call.exchange);
       if (connected) {
-        exchange.fail(HttpResponseStatus.BAD_GATEWAY);
+        exchange.fail(HttpResponseStatus.BAD_GATEWAY, GatewayCause.NO_HTTP2);
       } else {
-        exchange.broken();
+        exchange.broken(connectFailure);
       }
     }
   }
@@ -184,7 +186,7 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
       }
       var response = Http2Messages.response(headers);
       if (response == null) {
-        to.broken();
+        to.broken(GatewayCause.MALFORMED);
         return;
       }
       answering = !HopByHopRules.isInterim(response);
@@ -214,7 +216,7 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
       }
       part.release();
       if (exchange != null) {
-        exchange.broken();
+        exchange.broken(GatewayCause.MALFORMED);
       }
     }
 
@@ -237,7 +239,7 @@ final class Http2Upstream extends Http2Endpoint<Http2Upstream.Call> {
           || (state.goAwayReceived() && stream().id() > state.local().lastStreamKnownByPeer())) {
         exchange.declined();
       } else {
-        exchange.broken();
+        exchange.broken(failing ? GatewayCause.MALFORMED : GatewayCause.STREAM_ENDED);
       }
     }
   }

@@ -20,6 +20,9 @@ import java.util.function.Predicate;
 /// Serves routes and ports with `app=http` on sockets that others have bound. Thread-safe; don't
 /// call it from its listener.
 public final class HttpProxy implements AutoCloseable {
+  /// The most causes of failures that are reported for a route or port.
+  public static final int FAILURES_MAX = 4;
+
   private static final long SHUTDOWN_SECONDS_MAX = 2;
 
   /// Gets calls on event loops and in [#apply], and must not block.
@@ -60,8 +63,8 @@ public final class HttpProxy implements AutoCloseable {
     }
   }
 
-  /// Returns when the change is in force for all further requests, and each event loop has
-  /// shown that it is alive.
+  /// Returns when the change is in force for all further requests, and each event loop has shown
+  /// that it is alive.
   public void apply(ProxyUpdate update) {
     table.apply(update);
     loops.forEach(loop -> loop.io.submit(() -> {}).awaitUninterruptibly());
@@ -83,7 +86,7 @@ public final class HttpProxy implements AutoCloseable {
   }
 
   public ProxyStats stats() {
-    return quota.stats().addAllCounters(table.counters()).build();
+    return quota.stats().addAllCounters(table.counters(loops.getFirst().now())).build();
   }
 
   /// Accepts nothing more, and lets the clients move on without losing a request.

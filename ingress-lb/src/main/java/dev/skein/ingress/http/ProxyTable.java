@@ -98,10 +98,10 @@ final class ProxyTable {
     }
   }
 
-  synchronized List<HttpCounters> counters() {
+  synchronized List<HttpCounters> counters(long nowNanos) {
     return services.values().stream()
         .flatMap(each -> each.targets.values().stream())
-        .map(BackendService::counters)
+        .map(each -> each.counters(nowNanos))
         .filter(Objects::nonNull)
         .toList();
   }

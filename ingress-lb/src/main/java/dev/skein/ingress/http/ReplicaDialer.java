@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 /// Only an exchange counts as open on a replica, so a drain never waits for an idle client. Any
 /// thread may call the methods of [ReplicaSession].
 final class ReplicaDialer implements ReplicaSession {
+  private static final GatewayCause.At NO_REPLICA =
+      new GatewayCause.At(GatewayCause.NO_REPLICA, null);
+
   final BackendService target;
   private final Exchange exchange;
   private final ClientConnection connection;
@@ -31,6 +34,7 @@ final class ReplicaDialer implements ReplicaSession {
   private BackendService.Settings settings;
   private @Nullable Replica replica;
   private @Nullable Upstream link;
+  private GatewayCause.At lastFailure = NO_REPLICA;
   private boolean ended;
   private long heldSinceNanos;
 
@@ -58,6 +62,11 @@ final class ReplicaDialer implements ReplicaSession {
     return replica == null ? null : replica.taskId;
   }
 
+  /// Ties the cause to the present replica.
+  GatewayCause.At blame(GatewayCause cause) {
+    return new GatewayCause.At(cause, replica);
+  }
+
   /// Tries the next replica, or waits for one.
   void connect() {
     settings = target.settings;
@@ -72,6 +81,7 @@ final class ReplicaDialer implements ReplicaSession {
         return;
       } catch (IOException | ChannelException e) {
         loop.warn("no socket for a connection to " + next, e);
+        lastFailure = new GatewayCause.At(GatewayCause.NO_DESCRIPTOR, null);
         leave(false);
       }
     }
@@ -110,7 +120,7 @@ final class ReplicaDialer implements ReplicaSession {
       heldSinceNanos = now;
       int held = target.held.incrementAndGet();
       if (held > loop.table.config.tcp().heldPerPortMax()) {
-        refuse();
+        refuse(new GatewayCause.At(GatewayCause.TOO_MANY_HELD, null));
         return;
       }
       if (held == 1 && settings.pool().isEmpty()) {
@@ -119,16 +129,16 @@ final class ReplicaDialer implements ReplicaSession {
     }
     long left = heldSinceNanos + settings.holdNanos() - now;
     if (left <= 0 || target.removed) {
-      refuse();
+      refuse(settings.pool().isEmpty() ? NO_REPLICA : lastFailure);
       return;
     }
     connection.socket.after(Math.min(pauseNanos, left), this::nextRound);
     pauseNanos = Math.min(pauseNanos * 2, PAUSE_MAX_NANOS);
   }
 
-  private void refuse() {
+  private void refuse(GatewayCause.At cause) {
     target.refused.increment();
-    exchange.fail(HttpResponseStatus.SERVICE_UNAVAILABLE);
+    exchange.fail(HttpResponseStatus.SERVICE_UNAVAILABLE, cause);
   }
 
   private void nextRound() {
@@ -146,7 +156,8 @@ final class ReplicaDialer implements ReplicaSession {
   /// Gives up the replica and tries another.
   ///
   /// @param unreachable whether other requests should avoid it too
-  void retry(boolean unreachable) {
+  void retry(GatewayCause cause, boolean unreachable) {
+    lastFailure = blame(cause);
     var failed = Objects.requireNonNull(replica);
     if (unreachable) {
       settings.pool().failed(failed, loop.now());
@@ -198,7 +209,7 @@ final class ReplicaDialer implements ReplicaSession {
     connection.socket.soon(
         () -> {
           if (replica == silent && exchange.canRepeat()) {
-            exchange.broken();
+            exchange.broken(GatewayCause.NODE_LOST);
           }
         });
   }
@@ -219,7 +230,7 @@ final class ReplicaDialer implements ReplicaSession {
           if (!exchange.client.isWritable() && turn < LAST_BYTES_TURNS_MAX) {
             awaitLastBytes(gone, turn + 1);
           } else {
-            exchange.broken();
+            exchange.broken(GatewayCause.REMOVED);
           }
         });
   }

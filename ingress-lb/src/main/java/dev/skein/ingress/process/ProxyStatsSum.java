@@ -1,12 +1,18 @@
 package dev.skein.ingress.process;
 
+import dev.skein.ingress.http.HttpProxy;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.GatewayFailure;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.ProxyStats;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Adds up the counters of several proxies. Not thread-safe.
@@ -16,7 +22,7 @@ final class ProxyStatsSum {
   private final Map<Key, HttpCounters.Builder> counters = new HashMap<>();
   private final ProxyStats.Builder rest = ProxyStats.newBuilder();
 
-  /// Adds the counters and the gauges of a proxy that runs.
+  /// Adds the counters, the gauges and the recent failures of a proxy that runs.
   void add(ProxyStats stats) {
     addCounters(stats, 1);
     rest.setOpenConnections(rest.getOpenConnections() + stats.getOpenConnections());
@@ -25,7 +31,22 @@ final class ProxyStatsSum {
       sum.setOpenConnections(sum.getOpenConnections() + each.getOpenConnections())
           .setActive(sum.getActive() + each.getActive())
           .setHeld(sum.getHeld() + each.getHeld());
+      var failures = merged(sum.getFailuresList(), each.getFailuresList());
+      sum.clearFailures().addAllFailures(failures);
     }
+  }
+
+  private static List<GatewayFailure> merged(List<GatewayFailure> some, List<GatewayFailure> more) {
+    var byKind = new LinkedHashMap<String, GatewayFailure>();
+    Stream.concat(some.stream(), more.stream())
+        .sorted(Comparator.comparing(each -> Times.duration(each.getAge())))
+        .forEachOrdered(
+            each ->
+                byKind.merge(
+                    each.getCause() + each.getStatus(),
+                    each,
+                    (a, b) -> a.toBuilder().setCount(a.getCount() + b.getCount()).build()));
+    return byKind.values().stream().limit(HttpProxy.FAILURES_MAX).toList();
   }
 
   /// @param sign -1 subtracts them

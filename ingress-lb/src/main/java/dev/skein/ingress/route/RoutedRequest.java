@@ -64,9 +64,16 @@ public final class RoutedRequest<T> {
   /// The JSON for the access log, without a line end.
   ///
   /// @param status 0 if the client left before an answer
-  /// @param taskId null if the request reached no replica
+  /// @param taskId the replica that answered or failed; null if the request had none
+  /// @param cause a word for the failure, and `detail` its explanation; null without a failure
   public String logLine(
-      Instant now, int status, long bytesToClient, @Nullable String taskId, long nanos) {
+      Instant now,
+      int status,
+      long bytesToClient,
+      @Nullable String taskId,
+      @Nullable String cause,
+      @Nullable String detail,
+      long nanos) {
     var line = new JsonObject();
     line.addProperty("time", now.toString());
     line.addProperty("client", NetUtil.toAddressString(from.address()));
@@ -80,6 +87,10 @@ public final class RoutedRequest<T> {
     line.addProperty("route", rule.address);
     line.addProperty("service", rule.serviceName);
     line.addProperty("task", taskId);
+    if (cause != null) {
+      line.addProperty("cause", cause);
+      line.addProperty("detail", detail);
+    }
     line.addProperty("user_agent", shortened(request.headers().get("User-Agent", "")));
     return UserText.oneLine(line.toString());
   }

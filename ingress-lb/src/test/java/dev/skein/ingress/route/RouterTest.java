@@ -218,7 +218,7 @@ class RouterTest extends RouterFixture {
     var agent = "x\"}\t\u0085\u2028";
     var line =
         visit(get("a.test", "/a/b?token=secret", "User-Agent: " + agent))
-            .logLine(Instant.EPOCH, 200, 5, "task1", nanos + 1_500_000);
+            .logLine(Instant.EPOCH, 200, 5, "task1", null, null, nanos + 1_500_000);
     assertThat(line).matches("[ -~]+").doesNotContain("secret");
     var json = JsonParser.parseString(line).getAsJsonObject();
     assertThat(json.get("user_agent").getAsString()).isEqualTo(agent);

@@ -34,6 +34,7 @@ public final class StatsSampler {
   private final LongSupplier nanoTime;
   private final Supplier<HostCounters> counters;
   private final TrafficSampler traffic = new TrafficSampler();
+  private final RouteSampler routes = new RouteSampler();
   private Map<String, TaskUsage> tasks = new HashMap<>();
   private HostCounters machine;
   private long takenAt;
@@ -87,6 +88,7 @@ public final class StatsSampler {
     var services = traffic.sample(mesh, http, seconds);
     stats
         .addAllServices(services)
+        .addAllRoutes(routes.sample(http))
         .getNodeBuilder()
         .setRequestsPerSecond(
             services.stream().mapToDouble(ServiceTraffic::getRequestsPerSecond).sum())

@@ -1,6 +1,7 @@
 package dev.skein.worker.stats;
 
 import dev.skein.ingress.MeshStats;
+import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.ServiceTraffic;
 import java.util.List;
@@ -52,8 +53,7 @@ final class TrafficSampler {
     for (var counters : http.getCountersList()) {
       var sums = services.computeIfAbsent(counters.getServiceId(), _ -> new Sums());
       sums.requests += counters.getRequests();
-      sums.errors +=
-          counters.getAnswersCount() > ANSWERS_5XX ? counters.getAnswers(ANSWERS_5XX) : 0;
+      sums.errors += errors(counters);
       if (counters.getPort() != 0) {
         // The mesh's counters have the rest.
         sums.httpConnections += counters.getConnections();
@@ -67,6 +67,11 @@ final class TrafficSampler {
       }
     }
     return services;
+  }
+
+  /// The answers with a status from 500.
+  static long errors(HttpCounters counters) {
+    return counters.getAnswersCount() > ANSWERS_5XX ? counters.getAnswers(ANSWERS_5XX) : 0;
   }
 
   private static ServiceTraffic.Builder rates(Sums before, Sums now, double seconds) {

@@ -18,7 +18,7 @@ public final class RouteCheck {
   static final int RATE_MAX = 1_000_000;
   private static final int HOST_MAX = 253;
   private static final int PATH_MAX = 1_024;
-  private static final Pattern LABEL = Pattern.compile("[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?");
+  private static final Pattern LABEL = Pattern.compile("[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?");
   private static final Pattern SEGMENT = Pattern.compile("(?!\\.\\.?$)[!-~&&[^%;\\\\?#,*]]+");
   private static final Pattern COOKIE = Pattern.compile("(?!(?i:true|false)$)[\\w.-]{1,64}");
   private static final Pattern SECRET = Pattern.compile("[\\w.-]{0,64}");
@@ -41,7 +41,8 @@ public final class RouteCheck {
     if (name.contains("*")) {
       throw invalid("host", written, "* stands for the whole first label, as in *.example.com");
     }
-    var advice = "a name has labels of 1 to 63 letters, digits and inner hyphens, between dots";
+    var advice =
+        "a name has labels of 1 to 63 letters, digits, underscores and inner hyphens, between dots";
     try {
       name = LetterCase.lower(IDN.toASCII(name));
     } catch (IllegalArgumentException unconvertible) {
@@ -118,6 +119,10 @@ public final class RouteCheck {
     require(
         tls != RouteTls.ROUTE_TLS_ACME || !Routes.isWildcard(route.getHost()),
         "a wildcard can't get a certificate by ACME: give certificate=SECRET or tls=internal");
+    require(
+        tls != RouteTls.ROUTE_TLS_ACME || !route.getHost().contains("_"),
+        "public CAs certify no name with an underscore: give tls=internal, tls=off, or"
+            + " certificate=SECRET with a wildcard certificate");
     var plain =
         Route.newBuilder()
             .setHost(route.getHost())

@@ -3,10 +3,12 @@ package dev.skein.ingress.http;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.RateLimit;
 import dev.skein.metrics.LatencyHistogram;
+import dev.skein.model.Routes;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Route;
 import java.util.Arrays;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.LongAdder;
@@ -25,7 +27,18 @@ final class BackendService {
       PortOptions options,
       long holdNanos,
       long responseNanos,
-      long idleNanos) {}
+      long idleNanos) {
+    /// How long a client may leave an answer unread.
+    long pauseNanos() {
+      if (idleNanos != Long.MAX_VALUE) {
+        return idleNanos;
+      }
+      return route.hasIdleTimeout() ? UNLIMITED_PAUSE_NANOS : Routes.IDLE_TIMEOUT.toNanos();
+    }
+  }
+
+  /// Even with `idle-timeout=0s`, a client that reads nothing must not keep its buffers for ever.
+  private static final long UNLIMITED_PAUSE_NANOS = TimeUnit.DAYS.toNanos(1);
 
   private static final int STATUS_CLASSES = 5;
 

@@ -53,6 +53,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
   private @Nullable UpstreamPool ownLinks;
   private long idleSinceNanos;
   private long stayingNanos;
+  private long pauseNanos = HttpLoop.PATIENCE_NANOS;
   private boolean handshaking;
   private boolean finished;
 
@@ -130,6 +131,17 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     idleSinceNanos = loop.now();
   }
 
+  /// Lets the client leave bytes unread for this long. The longest time holds for the connection,
+  /// because the kernel's buffer may still have the bytes of any earlier answer.
+  void allowPause(long nanos) {
+    pauseNanos = Math.max(pauseNanos, nanos);
+  }
+
+  /// How long the client may leave bytes unread.
+  long pauseNanos() {
+    return loop.hasShortage() ? loop.patienceNanos() : pauseNanos;
+  }
+
   long idleNanos(long nowNanos) {
     return nowNanos - idleSinceNanos;
   }
@@ -163,7 +175,13 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     if (ownLinks != null) {
       ownLinks.closeIdle(nowNanos);
     }
-    if (socket.blockedNanos(nowNanos) > loop.patienceNanos()) {
+    if (socket.watchBacklog(nowNanos) && protocol != null && !loop.hasShortage()) {
+      // A closed socket loses its unsent bytes to a long pause, or to any frame from the client.
+      idleSinceNanos = nowNanos;
+    }
+    // In a shortage, a trickle does not keep the buffers.
+    long unread = loop.hasShortage() ? socket.blockedNanos(nowNanos) : socket.unreadNanos(nowNanos);
+    if (unread > pauseNanos()) {
       socket.reset();
     } else if (finished) {
       if (!socket.isOutputShutdown()) {

@@ -122,6 +122,7 @@ final class Exchange {
       target.requests.increment();
       target.active.increment();
     }
+    connection.allowPause(target.settings.pauseNanos());
     dispatch =
         new ReplicaDialer(this, connection, target, visit == null ? null : visit.preferredTask());
     if (hasDescriptor) {
@@ -333,7 +334,15 @@ final class Exchange {
     if (link == null || dispatch == null || dispatch.target.port != 0) {
       return;
     }
+    if (state != State.WAITING && !client.isWritable()) {
+      // The replica is not read, so it is not silent. The client's pause has a limit of its own.
+      movedNanos = nowNanos;
+    }
     long silent = nowNanos - movedNanos;
+    if (bytesIn > 0 && link instanceof Http1Upstream to && to.socket.watchBacklog(nowNanos)) {
+      silent = Math.min(silent, to.socket.unreadNanos(nowNanos));
+      movedNanos = nowNanos - silent;
+    }
     if (state == State.WAITING && (requestRead || !link.isWritable())) {
       if (silent > dispatch.settings().responseNanos()) {
         fail(HttpResponseStatus.GATEWAY_TIMEOUT, GatewayCause.TIMEOUT);

@@ -19,6 +19,7 @@ import io.netty.util.AsciiString;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
@@ -75,6 +76,31 @@ final class HopByHopRules {
         .setMaxInitialLineLength(LINE_BYTES_MAX)
         .setMaxHeaderSize(HEADER_BYTES_MAX)
         .setMaxChunkSize(CHUNK_BYTES_MAX);
+  }
+
+  /// A replica's head may have bare line feeds and repeat its length: the proxy alone reads it, and
+  /// writes it anew. Requests stay strict, because a balancer in front may read them another way.
+  static HttpDecoderConfig answerLimits() {
+    return limits().setStrictLineParsing(false).setAllowDuplicateContentLengths(true);
+  }
+
+  /// Percent-encodes the bytes beyond ASCII in a request's target, as browsers do. Some servers
+  /// take the raw bytes 0x85 and 0xA0 for spaces.
+  ///
+  /// @param target one character for each byte
+  static String inAscii(String target) {
+    if (isVisibleAscii(target)) {
+      return target;
+    }
+    var encoded = new StringBuilder();
+    for (char each : target.toCharArray()) {
+      if (each < 0x80) {
+        encoded.append(each);
+      } else {
+        HexFormat.of().withUpperCase().toHexDigits(encoded.append('%'), (byte) each);
+      }
+    }
+    return encoded.toString();
   }
 
   /// Whether the request may go to a replica.

@@ -279,6 +279,13 @@ final class Http1Client extends ChannelInboundHandlerAdapter
     }
 
     @Override
+    protected String splitSecondWordInitialLine(byte[] line, int start, int length) {
+      var target = HopByHopRules.inAscii(super.splitSecondWordInitialLine(line, start, length));
+      headBytes += target.length() - length;
+      return target;
+    }
+
+    @Override
     protected AsciiString splitHeaderName(byte[] line, int start, int length) {
       headBytes += ClientQuota.FIELD_BYTES;
       return super.splitHeaderName(line, start, length);

@@ -170,7 +170,7 @@ final class Http1Upstream extends ChannelInboundHandlerAdapter implements Upstre
     private boolean begun;
 
     Decoder() {
-      super(HopByHopRules.limits());
+      super(HopByHopRules.answerLimits());
     }
 
     @Override

@@ -69,6 +69,10 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
       request.trailers(headers);
       return;
     }
+    if (!Http2Messages.hasRequestPseudoHeaders(headers)) {
+      connection.refused("malformed", HttpResponseStatus.BAD_REQUEST);
+      throw Http2Exception.streamError(stream.id(), Http2Error.PROTOCOL_ERROR, "pseudo-headers");
+    }
     int units = 1 + Http2Messages.heapBytes(headers) / ClientQuota.UNIT_BYTES;
     // Netty applies the limit on streams only after the client has acknowledged it.
     if (connection.isFinished()
@@ -91,7 +95,7 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
   @Override
   public void check(long nowNanos) {
     idleFrames = 0;
-    if (!socket.isWritable()) {
+    if (!socket.isWritable() || socket.hasBacklog()) {
       // The limit for the whole connection applies.
       creditNanos = nowNanos;
     }
@@ -271,7 +275,7 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
       if (!loop.hasShortage()) {
         unread = Math.min(unread, nowNanos - creditNanos);
       }
-      if (isOpen() && hasUnsent() && unread > loop.patienceNanos()) {
+      if (isOpen() && hasUnsent() && unread > connection.pauseNanos()) {
         abort(false);
       } else if (exchange != null) {
         exchange.check(nowNanos);

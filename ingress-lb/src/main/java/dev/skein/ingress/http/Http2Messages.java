@@ -20,6 +20,7 @@ import io.netty.handler.codec.http2.DefaultHttp2Headers;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.HttpConversionUtil;
 import io.netty.util.AsciiString;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Converts between the header blocks of HTTP/2 and messages in the form of HTTP/1.1.
@@ -37,13 +38,23 @@ final class Http2Messages {
     return bytes;
   }
 
+  /// Whether the block has the pseudo-headers that a request needs (RFC 9113, 8.3.1 and 8.5).
+  static boolean hasRequestPseudoHeaders(Http2Headers headers) {
+    if (HttpMethod.CONNECT.asciiName().contentEquals(headers.method())) {
+      return true;
+    }
+    return headers.status() == null
+        && Stream.of(headers.method(), headers.scheme(), headers.path())
+            .allMatch(value -> value != null && !value.isEmpty());
+  }
+
   /// Null if the request is malformed (RFC 9113, 8.3.1).
   static @Nullable HttpRequest request(Http2Headers from, boolean last) {
     if (from.method() == null || from.scheme() == null || from.path() == null) {
       return null;
     }
     try {
-      var path = from.path().toString();
+      var path = HopByHopRules.inAscii(from.path().toString());
       var request =
           new DefaultHttpRequest(
               HttpVersion.HTTP_1_1, HttpMethod.valueOf(from.method().toString()), path);

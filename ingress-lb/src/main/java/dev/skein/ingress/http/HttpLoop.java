@@ -22,9 +22,9 @@ final class HttpLoop extends SocketLoop {
   private static final long SWEEP_MILLIS = 250;
   private static final long WARN_NANOS_MIN = TimeUnit.SECONDS.toNanos(1);
 
-  /// How long a client may be idle, or leave an answer unread. Replicas can't limit that: they
-  /// don't see such clients. Longer than load balancers keep idle connections (60 s).
-  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(75);
+  /// How long a client may be idle. Replicas can't limit that: they don't see such clients. Longer
+  /// than load balancers keep idle connections (60 s).
+  static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(75);
 
   private static final long SHORTAGE_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -78,7 +78,7 @@ final class HttpLoop extends SocketLoop {
     }
   }
 
-  private void sweep() {
+  void sweep() {
     long now = now();
     allocator.trimCurrentThreadCache();
     shortage = quota.isShort() || allocator.pinnedDirectMemory() > bufferBytesMax;

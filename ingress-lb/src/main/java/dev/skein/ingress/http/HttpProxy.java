@@ -108,6 +108,11 @@ public final class HttpProxy implements AutoCloseable {
     }
   }
 
+  /// Checks the time limits now, and not only at the next regular sweep.
+  void sweep() {
+    loops.forEach(loop -> CompletableFuture.runAsync(loop::sweep, loop.io).join());
+  }
+
   /// At most one for each event loop when no connection is open.
   long buffersInUse() {
     return loops.stream().mapToLong(HttpLoop::buffersInUse).sum();

@@ -38,6 +38,12 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
   private @Nullable Future<?> connectTimer;
   private @Nullable IOException writeFailure;
   private long blockedSinceNanos;
+  private long takenNanos;
+  private int unsentBytes;
+
+  /// Whether the kernel has taken bytes since the last [#watchBacklog].
+  private boolean written;
+
   private boolean outgoing;
   private boolean flushQueued;
   private boolean finishing;
@@ -198,7 +204,37 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
     return open && writeFailure == null && unsafe().outboundBuffer().totalPendingWriteBytes() == 0;
   }
 
-  /// For how long the peer has taken none of the bytes that wait.
+  /// Returns whether bytes wait for the peer, and notes its progress for [#unreadNanos].
+  ///
+  /// Events don't show that progress: the kernel holds megabytes, and announces room only when a
+  /// third of them has left, which takes a slow reader minutes.
+  boolean watchBacklog(long nowNanos) {
+    if (open && (written || unsentBytes > 0)) {
+      try {
+        int unsent = socket.unsentBytes();
+        if (written || unsent != unsentBytes) {
+          takenNanos = nowNanos;
+        }
+        written = false;
+        unsentBytes = unsent;
+      } catch (IOException e) {
+        soon(() -> pipeline().fireExceptionCaught(e));
+      }
+    }
+    return hasBacklog();
+  }
+
+  /// As of the last [#watchBacklog].
+  boolean hasBacklog() {
+    return blocked || unsentBytes > 0;
+  }
+
+  /// For how long the peer has taken none of the bytes that wait, as of the last [#watchBacklog].
+  long unreadNanos(long nowNanos) {
+    return hasBacklog() ? nowNanos - takenNanos : 0;
+  }
+
+  /// For how long the kernel has taken none of the bytes that wait.
   long blockedNanos(long nowNanos) {
     return blocked ? nowNanos - blockedSinceNanos : 0;
   }
@@ -328,6 +364,7 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
       hangup = true;
       doBeginRead();
     }
+    written |= bytes.readerIndex() > 0;
     if (counted != null) {
       counted.bytesToClients.add(bytes.readerIndex());
     }

@@ -19,7 +19,9 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.util.ReferenceCountUtil;
 import java.io.ByteArrayInputStream;
+import java.io.IOException;
 import java.io.InputStream;
+import java.security.GeneralSecurityException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -48,6 +50,7 @@ final class CertificateTable implements AutoCloseable {
           "TLS_CHACHA20_POLY1305_SHA256");
 
   private final Map<String, Entry> byName = new ConcurrentHashMap<>();
+  private final Entry unnamed = new Entry(ServedCertificate.getDefaultInstance());
 
   void apply(RoutingUpdate update) {
     var outdated =
@@ -72,6 +75,18 @@ final class CertificateTable implements AutoCloseable {
     return entry == null ? null : entry.newHandler(allocator);
   }
 
+  /// Returns a TLS handler with the [DefaultCertificate], or null if that can't be made.
+  synchronized @Nullable SslHandler newDefaultHandler(ByteBufAllocator allocator) {
+    if (unnamed.served.getChain().isEmpty()) {
+      try {
+        unnamed.set(DefaultCertificate.create());
+      } catch (GeneralSecurityException | IOException e) {
+        LOG.warn("the default certificate can't be made: {}", e.toString());
+      }
+    }
+    return unnamed.newHandler(allocator);
+  }
+
   /// The answer to the host's challenge with this token.
   @Nullable String keyAuthorization(String host, String token) {
     var entry = byName.get(host);
@@ -84,6 +99,7 @@ final class CertificateTable implements AutoCloseable {
   @Override
   public void close() {
     apply(RoutingUpdate.newBuilder().setComplete(true).build());
+    unnamed.set(ServedCertificate.getDefaultInstance());
   }
 
   private static SslContext load(ServedCertificate served) throws SSLException {

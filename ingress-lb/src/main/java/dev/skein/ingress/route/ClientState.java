@@ -11,7 +11,7 @@ public final class ClientState {
   final String peerText;
   final Executor loop;
 
-  /// The host name in the TLS ClientHello, or null on a plain connection.
+  /// The host name in the TLS ClientHello: empty if that has none, and null on a plain connection.
   @Nullable String serverName;
 
   /// The certificate that the client has seen.

@@ -22,6 +22,7 @@ import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
+import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.function.BiFunction;
@@ -36,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 /// @param <T> the caller's own object for a route
 public final class Router<T> implements AutoCloseable {
   private static final String CHALLENGES = "/.well-known/acme-challenge/";
+  private static final String PING = "/_skein/ping";
   private static final Pattern ABSOLUTE =
       Pattern.compile("(?i)https?://([\\w.:\\[\\]-]++)(?:/|(?=\\?|$))(.*)");
 
@@ -69,11 +71,17 @@ public final class Router<T> implements AutoCloseable {
     return proxies.contains(peer);
   }
 
-  /// Null if the connection must be closed. A client that names no host of ours sees no
+  /// Null if the connection must be closed. A client that names a host without a route sees no
   /// certificate.
   public @Nullable TlsDecision<T> hello(
       @Nullable String serverName, ClientState client, ByteBufAllocator allocator, long nanos) {
-    var name = serverName == null ? null : HostHeader.parse(serverName);
+    // Some balancers send an address as the name, although RFC 6066 forbids it.
+    if (serverName == null || NetUtil.createByteArrayFromIpAddressString(serverName) != null) {
+      client.serverName = "";
+      var handler = certificates.newDefaultHandler(allocator);
+      return handler == null ? null : new TlsDecision.Terminate<>(handler);
+    }
+    var name = HostHeader.parse(serverName);
     var site = name == null ? null : sites.find(name.host());
     if (name == null || site == null) {
       return null;
@@ -99,10 +107,13 @@ public final class Router<T> implements AutoCloseable {
         toOriginForm(request)
             ? client.authority(request.headers().get(HttpHeaderNames.HOST))
             : null;
+    var path = path(request.uri());
+    if (path.equals(PING) && (authority == null || sites.find(authority.host()) == null)) {
+      return new RequestDecision.Answer<>(OK, ErrorPages.text(OK, OK + "\n", request), null);
+    }
     if (authority == null) {
       return refuse(BAD_REQUEST, request);
     }
-    var path = path(request.uri());
     if (path.startsWith(CHALLENGES)) {
       var proof =
           certificates.keyAuthorization(authority.host(), path.substring(CHALLENGES.length()));
@@ -165,12 +176,14 @@ public final class Router<T> implements AutoCloseable {
     return rate == 0 || rates.take(rule.address, client, 1, rate, rate, nanos);
   }
 
-  /// A TLS connection serves the host of its hello, and the others with the same certificate.
+  /// A TLS connection serves the host of its hello, and the others with the same certificate. If
+  /// its hello names none, it serves all hosts whose TLS ends here.
   private static boolean isMisdirected(
       CompiledRoute<?> rule, HostHeader authority, ClientState client) {
     return client.serverName != null
         && (rule.certificateName == null
-            || !(authority.host().equals(client.serverName)
+            || !(client.serverName.isEmpty()
+                || authority.host().equals(client.serverName)
                 || rule.certificateName.equals(client.certificateName)));
   }
 

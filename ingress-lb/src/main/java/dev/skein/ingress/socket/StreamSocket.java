@@ -6,6 +6,8 @@ import io.netty.channel.epoll.EpollIoOps;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.channels.NotYetConnectedException;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +24,11 @@ public final class StreamSocket extends LoopSocket {
   private static final int HANG_UP = 0x10;
 
   private static final int IPPROTO_TCP = 6;
+  private static final int TCP_INFO = 11;
   private static final int TCP_QUICKACK = 12;
+
+  /// Where `struct tcp_info` has `tcpi_notsent_bytes`, since Linux 4.6.
+  private static final int NOT_SENT_OFFSET = 144;
 
   private static final int FAILED = EpollIoOps.EPOLLERR.value() | HANG_UP;
   private static final int ENDED = EpollIoOps.EPOLLRDHUP.value() | FAILED;
@@ -150,6 +156,13 @@ public final class StreamSocket extends LoopSocket {
   /// Acknowledges at once what has arrived, where the kernel would wait 40 ms for an answer.
   public void acknowledge() throws IOException {
     socket.setIntOpt(IPPROTO_TCP, TCP_QUICKACK, 1);
+  }
+
+  /// How many of the written bytes the kernel has not sent yet.
+  public int unsentBytes() throws IOException {
+    var info = ByteBuffer.allocate(NOT_SENT_OFFSET + Integer.BYTES).order(ByteOrder.nativeOrder());
+    socket.getRawOpt(IPPROTO_TCP, TCP_INFO, info);
+    return info.getInt(NOT_SENT_OFFSET);
   }
 
   /// Makes the coming close a reset.

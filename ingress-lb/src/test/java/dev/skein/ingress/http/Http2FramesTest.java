@@ -7,7 +7,9 @@ import static dev.skein.ingress.http.Replicas.rest;
 import static dev.skein.ingress.http.Replicas.send;
 import static dev.skein.ingress.http.TestProxy.HOST;
 import static dev.skein.ingress.http.TestProxy.route;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -104,6 +106,26 @@ class Http2FramesTest {
       assertThat(status(answer)).isEqualTo("400");
     }
     assertThat(front.counters().getRequests()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {":method", ":scheme", ":path"})
+  void aRequestWithoutAPseudoHeaderIsResetAndTheConnectionGoesOn(String name) throws Exception {
+    var fields = fields();
+    fields.removeIf(each -> each.startsWith(name));
+    write(HEADERS, END_HEADERS | END_STREAM, 1, block(fields));
+    var reset = next(HEADERS, RESET, GOAWAY);
+    assertThat(reset.type).isEqualTo(RESET);
+    assertThat((long) reset.payload.getInt()).isEqualTo(Http2Error.PROTOCOL_ERROR.code());
+
+    request(3, END_STREAM, ":authority=unknown.test");
+    assertThat(status()).isEqualTo("404");
+  }
+
+  @Test
+  void rawUtf8InAPathArrivesEncoded() throws Exception {
+    request(1, END_STREAM, ":path=/?q=" + new String("à".getBytes(UTF_8), ISO_8859_1));
+    assertThat(head(replicas.accept())).startsWith("GET /?q=%C3%A0 HTTP/1.1");
   }
 
   @ParameterizedTest
@@ -205,7 +227,7 @@ class Http2FramesTest {
         block.append((char) text.length()).append(text);
       }
     }
-    return block.toString().getBytes(US_ASCII);
+    return block.toString().getBytes(ISO_8859_1);
   }
 
   private void write(int type, int flags, int stream, byte[] payload) throws IOException {

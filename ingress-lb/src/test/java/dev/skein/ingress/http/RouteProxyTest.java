@@ -34,6 +34,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.WebSocket;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
@@ -159,7 +160,7 @@ class RouteProxyTest {
     Thread.startVirtualThread(sender);
     assertThat(answer.get().statusCode()).isEqualTo(200);
 
-    front.hurryUntil("the request is cancelled", sender::isDone);
+    front.hurryUntil("the request is cancelled", Duration.ofMinutes(1), sender::isDone);
     assertThatThrownBy(sender::get).hasCauseInstanceOf(SocketException.class);
   }
 

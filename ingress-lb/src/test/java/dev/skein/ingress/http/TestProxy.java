@@ -198,12 +198,22 @@ final class TestProxy implements HttpProxy.Listener {
     skippedNanos.addAndGet(time.toNanos());
   }
 
+  /// Skips the time, and returns when the proxy has checked its time limits.
+  void pass(Duration time) {
+    skip(time);
+    proxy.sweep();
+  }
+
   /// Lets the proxy's time run fast until the condition holds.
   void hurryUntil(String what, BooleanSupplier condition) {
+    hurryUntil(what, Duration.ofMillis(200), condition);
+  }
+
+  void hurryUntil(String what, Duration step, BooleanSupplier condition) {
     Await.until(
         what,
         () -> {
-          skip(Duration.ofMillis(200));
+          skip(step);
           return condition.getAsBoolean();
         });
   }

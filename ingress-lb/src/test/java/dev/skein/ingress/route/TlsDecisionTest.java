@@ -11,6 +11,7 @@ import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
+import io.netty.util.ReferenceCountUtil;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.NullSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class TlsDecisionTest extends RouterFixture {
@@ -50,7 +52,7 @@ class TlsDecisionTest extends RouterFixture {
     return router.hello(name, client, ByteBufAllocator.DEFAULT, nanos);
   }
 
-  private SslHandler terminate(String name) {
+  private SslHandler terminate(@Nullable String name) {
     return ((TlsDecision.Terminate<String>) Objects.requireNonNull(hello(name))).handler();
   }
 
@@ -92,6 +94,17 @@ class TlsDecisionTest extends RouterFixture {
     connect(earlier, first, protocol);
   }
 
+  @ParameterizedTest
+  @NullSource
+  @ValueSource(strings = {"192.0.2.1", "2001:db8::1"})
+  void aHelloWithoutAHostNameServesAllHostsWhoseTlsEndsHere(@Nullable String name) {
+    serve("web", route("a.test", ""), route("off.test", "").setTls(RouteTls.ROUTE_TLS_OFF));
+    ReferenceCountUtil.release(terminate(name).engine());
+    assertThat(List.of("a.test", "off.test", "unknown"))
+        .map(host -> outcome(host, "/"))
+        .containsExactly("web", "421", "404");
+  }
+
   @Test
   void aConnectionServesOnlyTheHostsOfItsCertificate() throws Exception {
     serve("wild", route("*.test", "").setAllowHttp(false));
@@ -101,7 +114,7 @@ class TlsDecisionTest extends RouterFixture {
     var wildcard = certificate("*.test");
     install(wildcard);
     install(certificate("b.test").setKey("damaged"));
-    for (var name : new String[] {null, "unknown", "b.test", "off.test", "d.test"}) {
+    for (var name : List.of("unknown", "b.test", "off.test", "d.test")) {
       assertThat(hello(name)).as(name).isNull();
     }
     assertThat(hello("c.test")).isEqualTo(new TlsDecision.PassThrough<>("own"));

@@ -51,13 +51,14 @@ class HttpFramingPropertyTest extends ParserProperties implements AutoCloseable 
         all(
             word("GET POST PUT HEAD"),
             " ",
-            word("/ /a?b=c * http://x/"),
+            word("/ /a?b=c /é?q=à * http://x/"),
             " HTTP/1.1\r\nHost: x\r\n");
     var status = any(OK, "HTTP/1.1 404 Not Found\r\n", "HTTP/1.1 304 \r\n");
     return any(
         several(all(request, headers, framed), ""),
         all("POST / HTTP/1.0\r\n", headers, body().map(each -> withLength(each))),
         all(optional("HTTP/1.1 100 Continue\r\n\r\n"), status, headers, framed),
+        all("HTTP/1.1 200 OK\nContent-Length: 2\n", headers, "Content-Length: 2\n\nok"),
         all("HTTP/1.0 200 OK\r\n", headers, "\r\n", body()));
   }
 

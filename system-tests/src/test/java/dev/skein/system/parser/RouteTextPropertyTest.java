@@ -33,7 +33,7 @@ class RouteTextPropertyTest extends ParserProperties {
   @Override
   Arbitrary<String> wellFormed() {
     return all(
-        word("a.example.com/v1:80 host=a.test,path=/v1,port=80"),
+        word("a.example.com/v1:80 host=a_b.test,path=/v1,port=80"),
         optional(",", word("tls=internal certificate=shop.pem")),
         Arbitraries.subsetOf(OPTIONS)
             .map(options -> options.stream().map(each -> "," + each).collect(joining())));
@@ -71,6 +71,7 @@ class RouteTextPropertyTest extends ParserProperties {
             "a.example.com", "the port is missing",
             "a.example.com:80/api", "the port comes last",
             "a.example.com:80,stiky", "did you mean sticky?",
+            "a_b.example.com:80", "no name with an underscore",
             "a.example.com/../x:80", "invalid path",
             "*.example.com:80", "give certificate=SECRET or tls=internal",
             "a.example.com/x:80,tls=passthrough", "has no path")

@@ -56,6 +56,9 @@ public final class ApiPortRules {
       if (Routes.isWildcard(name)) {
         throw invalid("%s can't be a wildcard", setting);
       }
+      if (name.contains("_")) {
+        throw invalid("%s can't have an underscore, because clients refuse such a name", setting);
+      }
       if (!canonical.equals(name)) {
         throw invalid("write %s '%s' as %s", setting, UserText.oneLine(name), canonical);
       }

@@ -2,6 +2,7 @@ package dev.skein.manager.route.admission;
 
 import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
+import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.SpecLimits;
@@ -9,12 +10,14 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.FeatureLevels;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Mode;
 import dev.skein.model.RouteCheck;
 import dev.skein.model.Routes;
 import dev.skein.model.UserText;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.ServiceSpec;
@@ -86,6 +89,12 @@ public final class RouteRules {
       var rival = ClusterRoutes.rival(state, id, route);
       if (rival != null) {
         throw invalid("%s", rival);
+      }
+      // An older leader would refuse every later update of the service.
+      if (route.getHost().contains("_")
+          && FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+        throw precondition(
+            "not all managers accept an underscore in a route's host yet: update skein on them");
       }
     }
     var others = ClusterRoutes.ownerIds(state).stream().filter(each -> !each.equals(id)).count();

@@ -45,7 +45,8 @@ public final class RouteCheck {
         "a name has labels of 1 to 63 letters, digits, underscores and inner hyphens, between dots";
     try {
       name = LetterCase.lower(IDN.toASCII(name));
-    } catch (IllegalArgumentException unconvertible) {
+    } catch (RuntimeException unconvertible) {
+      // For a very long label, Java throws no IllegalArgumentException.
       throw invalid("host", written, advice);
     }
     name = name.endsWith(".") ? name.substring(0, name.length() - 1) : name;

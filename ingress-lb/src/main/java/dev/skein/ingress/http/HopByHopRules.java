@@ -93,7 +93,8 @@ final class HopByHopRules {
       return target;
     }
     var encoded = new StringBuilder();
-    for (char each : target.toCharArray()) {
+    for (int i = 0; i < target.length(); i++) {
+      char each = target.charAt(i);
       if (each < 0x80) {
         encoded.append(each);
       } else {

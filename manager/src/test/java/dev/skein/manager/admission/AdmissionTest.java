@@ -16,6 +16,7 @@ import com.google.protobuf.Duration;
 import com.google.protobuf.UnknownFieldSet;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.RouteText;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Endpoint;
@@ -96,6 +97,16 @@ class AdmissionTest {
     setLevel(Feature.FEATURE_MACHINES_VALUE);
     admit(create(spec.build()));
     assertThat(service("web").getSpec()).isEqualTo(spec.build());
+  }
+
+  @Test
+  void aRoutesHostHasAnUnderscoreOnlyOnceAllManagersAcceptIt() {
+    var spec = Specs.web().toBuilder().addRoutes(RouteText.parse("a_b.test:80")).build();
+    setLevel(Feature.FEATURE_PROJECTS_VALUE - 1);
+    assertThat(refusal(create(spec))).contains("not all managers accept an underscore");
+    setLevel(Feature.FEATURE_PROJECTS_VALUE);
+    admit(create(spec));
+    assertThat(service("web").getSpec().getRoutes(0).getHost()).isEqualTo("a_b.test");
   }
 
   private void setLevel(int level) {

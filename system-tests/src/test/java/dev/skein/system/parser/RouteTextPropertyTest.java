@@ -53,6 +53,13 @@ class RouteTextPropertyTest extends ParserProperties {
   }
 
   @Example
+  void aVeryLongLabelIsAnInvalidHost() {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> RouteText.parse("ü".repeat(2_000) + ".test:80"))
+        .withMessageContaining("labels of 1 to 63");
+  }
+
+  @Example
   void aRouteHasOneHostAndOnePort() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> RouteText.parse("a.test,b.test:80"))

@@ -102,7 +102,8 @@ public final class Agent implements AutoCloseable {
     this.config = config;
     this.journal = journal;
     this.network = network;
-    this.mesh = mesh;
+    var prober = new HealthProber(config.addr(), network::ownNetwork, config.nanoTime());
+    this.mesh = mesh.andThen(prober::tableChanged);
     this.listener = listener;
     hooks.onNode(listener::nodeChanged);
     this.description = description;
@@ -114,7 +115,7 @@ public final class Agent implements AutoCloseable {
             network,
             description.getHostname(),
             blocking,
-            new HealthProber(config.addr(), network::ownNetwork, config.nanoTime()),
+            prober,
             files,
             migrations,
             TaskEffectExecutor.Timeouts.DEFAULT,

@@ -146,6 +146,7 @@ class RouteDispatchTest {
 
   @Test
   void wrongSettingsOfTheApiAreRefused() {
+    assertThatThrownBy(() -> setApi(7443, "a_b.test")).hasMessageContaining("underscore");
     assertThatThrownBy(() -> setApi(65_536, "")).hasMessageContaining("invalid api-port");
     assertThatThrownBy(() -> setApi(443, "")).hasMessageContaining("a port of the routes");
     assertThatThrownBy(() -> setApi(0, "skein.test")).hasMessageContaining("give --api-port");

@@ -4,6 +4,7 @@ import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
 import dev.skein.overlay.TaskAddressAndPorts;
+import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.worker.agent.task.TaskEvent;
@@ -21,6 +22,7 @@ import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Runs the probes of health checks. Thread-safe. A probe blocks, so call it from a virtual thread.
 public final class HealthProber {
@@ -35,6 +37,7 @@ public final class HealthProber {
   private final Function<String, Optional<TaskAddressAndPorts>> ownNetwork;
   private final LongSupplier nanoTime;
   private final Semaphore commands = new Semaphore(COMMANDS_MAX, true);
+  private volatile List<MeshService> table = List.of();
 
   /// @param address the node's address, where its tasks listen
   /// @param ownNetwork the network of a task that has its own, by its id; it is probed from inside
@@ -46,6 +49,11 @@ public final class HealthProber {
     this.address = address;
     this.ownNetwork = ownNetwork;
     this.nanoTime = nanoTime;
+  }
+
+  /// Takes each table of the mesh, for the hosts of the routes.
+  public void tableChanged(List<MeshService> next) {
+    table = next;
   }
 
   /// Probes a task's health, within its check's timeout. A failure counts only if the task was not
@@ -80,9 +88,11 @@ public final class HealthProber {
                 runtime,
                 Stream.concat(Stream.of(SHELL, "-c"), words.stream()).toList(),
                 timeout);
-        case "HTTP" ->
-            sockets.http(target(task, words.subList(1, words.size())), words.getFirst(), timeout);
-        case "TCP" -> sockets.tcp(target(task, words), timeout);
+        case "HTTP" -> {
+          var port = port(task, words.subList(1, words.size()));
+          yield sockets.http(target(task, port), routeHost(task, port), words.getFirst(), timeout);
+        }
+        case "TCP" -> sockets.tcp(target(task, port(task, words)), timeout);
         default ->
             failed("this node's daemon knows no health check \"%s\"".formatted(test.getFirst()));
       };
@@ -120,18 +130,35 @@ public final class HealthProber {
     return duration.toNanosPart() == 0 ? duration.toSeconds() + " s" : duration.toMillis() + " ms";
   }
 
-  /// The address of the task's target port, or of its first port when none is given. A port that
-  /// the node did not assign is used as it is.
-  private InetSocketAddress target(WorkerTask task, List<String> words) throws IOException {
-    var ports =
-        task.status().getPortsList().stream()
-            .filter(port -> Ports.protocol(port) == Protocol.PROTOCOL_TCP)
-            .toList();
+  /// The host of the service's first route to this port, or null.
+  private @Nullable String routeHost(WorkerTask task, int port) {
+    var serviceId = task.assignment().getTask().getServiceId();
+    return table.stream()
+        .filter(service -> service.getServiceId().equals(serviceId))
+        .flatMap(service -> service.getRouteTargetsList().stream())
+        .filter(target -> target.getPort() == port)
+        .map(target -> target.getHost().replace("*", "www"))
+        .findFirst()
+        .orElse(null);
+  }
+
+  private static List<PortConfig> tcpPorts(WorkerTask task) {
+    return task.status().getPortsList().stream()
+        .filter(port -> Ports.protocol(port) == Protocol.PROTOCOL_TCP)
+        .toList();
+  }
+
+  /// The target port that the words name, or else the task's first.
+  private static int port(WorkerTask task, List<String> words) throws IOException {
+    var ports = tcpPorts(task);
     if (words.isEmpty() && ports.isEmpty()) {
       throw new IOException("the health check names no port and the task has none");
     }
-    var wanted =
-        words.isEmpty() ? ports.getFirst().getTargetPort() : Integer.parseInt(words.getFirst());
+    return words.isEmpty() ? ports.getFirst().getTargetPort() : Integer.parseInt(words.getFirst());
+  }
+
+  /// The address of a target port. A port that the node did not assign is used as it is.
+  private InetSocketAddress target(WorkerTask task, int wanted) {
     var own = network(task);
     if (own.isPresent()) {
       var guest = own.get().cards().stream().map(card -> Networks.bare(card.getAddresses(0)));
@@ -140,7 +167,7 @@ public final class HealthProber {
           wanted);
     }
     var assigned =
-        ports.stream()
+        tcpPorts(task).stream()
             .filter(port -> port.getTargetPort() == wanted)
             .mapToInt(PortConfig::getPublishedPort)
             .findFirst()

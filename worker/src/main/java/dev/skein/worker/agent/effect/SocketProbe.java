@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// Probes a port by TCP or HTTP. The timeout covers the whole probe, so a peer that sends single
 /// bytes can't prolong it. Thread-safe.
@@ -35,19 +36,44 @@ record SocketProbe(Namespace from, LongSupplier nanoTime) {
   }
 
   /// Healthy when a GET returns a status from 200 to 399, as in Kubernetes.
-  TaskEvent.Probed http(InetSocketAddress target, String path, Duration timeout) {
+  ///
+  /// @param host the host of a route to this port, or null. If that host gets a status from 400 to
+  ///   499, the address is asked too, since many servers have the path only at their default site.
+  TaskEvent.Probed http(
+      InetSocketAddress target, @Nullable String host, String path, Duration timeout) {
     var deadline = nanoTime.getAsLong() + timeout.toNanos();
-    var what = "GET " + path;
+    var what = "GET " + path + (host == null ? "" : " for " + host);
+    var address = NetUtil.toSocketAddressString(target);
+    try {
+      var answer = get(target, host == null ? address : host, path, deadline);
+      var isRefused = host != null && status(answer) / 100 == 4;
+      return isRefused && isHealthyAt(target, address, path, deadline)
+          ? new TaskEvent.Probed(true, "")
+          : judged(what, answer);
+    } catch (IOException e) {
+      return failed(what, timeout, e);
+    }
+  }
+
+  private boolean isHealthyAt(InetSocketAddress target, String host, String path, long deadline) {
+    try {
+      return isHealthy(status(get(target, host, path, deadline)));
+    } catch (IOException e) {
+      // The first answer tells the user more.
+      return false;
+    }
+  }
+
+  private String get(InetSocketAddress target, String host, String path, long deadline)
+      throws IOException {
     try (var socket = from.call(() -> SocketChannel.open().socket())) {
       socket.connect(target, left(deadline));
       var request =
           "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: skein-health\r\nAccept: */*\r\n"
-                  .formatted(path, NetUtil.toSocketAddressString(target))
+                  .formatted(path, host)
               + "Connection: close\r\n\r\n";
       socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
-      return judged(what, answer(socket, deadline));
-    } catch (IOException e) {
-      return failed(what, timeout, e);
+      return answer(socket, deadline);
     }
   }
 
@@ -82,8 +108,8 @@ record SocketProbe(Namespace from, LongSupplier nanoTime) {
 
   /// The status of an answer; -1 when its first line is incomplete or not HTTP.
   private static int status(String answer) {
-    var end = answer.indexOf("\r\n");
-    var status = STATUS_LINE.matcher(end < 0 ? "" : answer.substring(0, end));
+    var end = answer.indexOf('\n');
+    var status = STATUS_LINE.matcher(end < 0 ? "" : answer.substring(0, end).stripTrailing());
     return status.matches() ? Integer.parseInt(status.group(1)) : -1;
   }
 

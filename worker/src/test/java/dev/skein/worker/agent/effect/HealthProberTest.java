@@ -6,9 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.Duration;
+import com.sun.net.httpserver.HttpServer;
 import dev.skein.host.net.Namespace;
 import dev.skein.proto.v1.Healthcheck;
+import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.RouteTarget;
 import dev.skein.worker.agent.SimulatedRuntime;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.TaskStateMachineTest;
@@ -34,6 +37,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Probes of a server that says what a test wants.
 final class HealthProberTest {
@@ -43,6 +48,7 @@ final class HealthProberTest {
   private SimulatedRuntime runtime = new SimulatedRuntime();
   private long now;
   private long passes;
+  private int published;
   private final HealthProber prober =
       new HealthProber("127.0.0.1", _ -> Optional.empty(), () -> now += passes);
   private Duration.Builder timeout = Duration.newBuilder().setSeconds(30);
@@ -61,6 +67,7 @@ final class HealthProberTest {
   @BeforeEach
   void listen() throws IOException {
     server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
+    published = server.getLocalPort();
   }
 
   /// Answers every connection so and keeps it open.
@@ -89,8 +96,7 @@ final class HealthProberTest {
     assigned
         .getTaskBuilder()
         .getStatusBuilder()
-        .addPorts(
-            PortConfig.newBuilder().setTargetPort(TARGET).setPublishedPort(server.getLocalPort()));
+        .addPorts(PortConfig.newBuilder().setTargetPort(TARGET).setPublishedPort(published));
     var task =
         WorkerTask.idle(assigned.build(), assigned.getTask().getStatus(), TASK_STATE_RUNNING);
     runtime.start(TaskSpec.of(task.id(), List.of("sleep")));
@@ -102,6 +108,49 @@ final class HealthProberTest {
     answering("HTTP/1.1 204 No Content\r\n\r\n");
     assertThat(probe("HTTP", "/health").healthy()).isTrue();
     assertThat(probe("HTTP", "/health", "80").healthy()).isTrue();
+  }
+
+  @Test
+  void aStatusLineMayEndInABareLineFeed() throws Exception {
+    answering("HTTP/1.1 200 OK\n\n");
+    assertThat(probe("HTTP", "/health").healthy()).isTrue();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "shop.test, 80, 200, 400, ''",
+    "*.shop.test, 80, 200, 400, ''",
+    "shop.test, 80, 404, 200, ''",
+    "shop.test, 80, 404, 400, GET / for shop.test: status 404",
+    "shop.test, 80, 500, 200, GET / for shop.test: status 500",
+    "shop.test, 81, 200, 400, GET /: status 400"
+  })
+  void aRoutesPortIsAskedForTheRoutesHost(
+      String host, int port, int byHost, int byAddress, String failure) throws Exception {
+    var sites =
+        HttpServer.create(
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+            10,
+            "/",
+            exchange -> {
+              var named = exchange.getRequestHeaders().getFirst("Host").matches("(www.)?shop.test");
+              exchange.sendResponseHeaders(named ? byHost : byAddress, -1);
+              exchange.close();
+            });
+    sites.start();
+    published = sites.getAddress().getPort();
+    var task = TaskStateMachineTest.task(TASK_STATE_ASSIGNED, TASK_STATE_RUNNING).getTask();
+    prober.tableChanged(
+        List.of(
+            MeshService.newBuilder()
+                .setServiceId(task.getServiceId())
+                .addRouteTargets(RouteTarget.newBuilder().setPort(port).setHost(host))
+                .build()));
+    try {
+      assertThat(probe("HTTP", "/")).isEqualTo(new TaskEvent.Probed(failure.isEmpty(), failure));
+    } finally {
+      sites.stop(0);
+    }
   }
 
   @Test
@@ -147,6 +196,7 @@ final class HealthProberTest {
       new SocketProbe(Namespace.HOST, System::nanoTime)
           .http(
               (InetSocketAddress) own.getLocalSocketAddress(),
+              null,
               "/",
               java.time.Duration.ofSeconds(30));
       assertThat(host.get(30, TimeUnit.SECONDS)).isEqualTo("Host: [::1]:" + own.getLocalPort());

@@ -1,7 +1,9 @@
 package dev.skein.ingress;
 
+import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.RoutingUpdate;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -28,7 +30,7 @@ public interface IngressMesh extends AutoCloseable {
   ///
   /// @param update complete or a change, never one of several parts
   /// @return completes when the proxy serves the update and the latest table, or when no proxy is
-  ///     needed
+  ///   needed
   CompletableFuture<Void> route(RoutingUpdate update);
 
   /// Whether routes are served at this port, or would be; tasks must not be assigned it.
@@ -37,14 +39,17 @@ public interface IngressMesh extends AutoCloseable {
   /// The HTTP proxy's counters. They don't fall when a proxy is replaced. Blocks for a moment.
   ProxyStats httpStats();
 
+  /// Why the HTTP proxy does not serve, if it is needed.
+  Optional<ProxySupervisor.Outage> proxyOutage();
+
   /// Which ports of the last table are bound now.
   MeshStatus status();
 
   /// The counters of every port of the last table.
   MeshStats stats();
 
-  /// Closes every port and resets the connections that this process carries. The HTTP proxy
-  /// goes on. Idempotent.
+  /// Closes every port and resets the connections that this process carries. The HTTP proxy goes
+  /// on. Idempotent.
   @Override
   void close();
 

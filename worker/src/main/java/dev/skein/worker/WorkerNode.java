@@ -6,6 +6,7 @@ import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
+import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Networks;
 import dev.skein.overlay.HostTaskNetwork;
@@ -14,6 +15,7 @@ import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.AgentConfig;
 import dev.skein.worker.agent.AgentListener;
@@ -72,6 +74,9 @@ public final class WorkerNode implements AutoCloseable {
   /// How often the node's description is updated: processors and memory can change at run time.
   static final Duration DESCRIBE_PERIOD = Duration.ofSeconds(30);
 
+  /// How long the HTTP proxy may take to start before the managers count that as a problem.
+  private static final Duration PROXY_START = Duration.ofSeconds(20);
+
   private static final Duration TAKEOVER_PATIENCE = Duration.ofMinutes(1);
   static final String JOURNAL = "journal";
 
@@ -98,6 +103,7 @@ public final class WorkerNode implements AutoCloseable {
   private final Thread meter;
   private final Thread imageCollector;
   private Set<PortKey> unserved = Set.of();
+  private volatile Optional<ProxyOutage> proxyOutage = Optional.empty();
   private volatile boolean closed;
   private volatile boolean leaving;
 
@@ -283,10 +289,17 @@ public final class WorkerNode implements AutoCloseable {
 
   private synchronized void noteUnserved() {
     var now = mesh.status().failed().keySet();
-    if (!now.equals(unserved)) {
+    var outage = mesh.proxyOutage().map(WorkerNode::described);
+    if (!now.equals(unserved) || !outage.equals(proxyOutage)) {
       unserved = now;
+      proxyOutage = outage;
       describeAnew();
     }
+  }
+
+  private static ProxyOutage described(ProxySupervisor.Outage outage) {
+    var isOverdue = outage.lasted().compareTo(PROXY_START) >= 0;
+    return ProxyOutage.newBuilder().setReason(outage.cause()).setOverdue(isOverdue).build();
   }
 
   private boolean isMeshPort(int port) {
@@ -381,6 +394,7 @@ public final class WorkerNode implements AutoCloseable {
     networks.describe(description);
     engine.describe(description);
     volumes.describe(description);
+    proxyOutage.ifPresent(description::setProxyOutage);
     // Sorted, because the managers store every description that differs from the last.
     var failed = new TreeMap<String, String>();
     mesh.status().failed().forEach((port, reason) -> failed.put("published port " + port, reason));

@@ -9,6 +9,7 @@ import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
@@ -280,6 +281,11 @@ public final class KernelMesh implements IngressMesh {
   @Override
   public ProxyStats httpStats() {
     return proxy.httpStats();
+  }
+
+  @Override
+  public Optional<ProxySupervisor.Outage> proxyOutage() {
+    return proxy.proxyOutage();
   }
 
   @Override

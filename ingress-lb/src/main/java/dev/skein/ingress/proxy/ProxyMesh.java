@@ -172,7 +172,7 @@ public final class ProxyMesh implements IngressMesh {
     return proxies.stats();
   }
 
-  /// Returns why the HTTP proxy does not serve, if it is needed.
+  @Override
   public Optional<ProxySupervisor.Outage> proxyOutage() {
     return proxies.outage();
   }

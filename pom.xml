@@ -38,6 +38,7 @@
 
     <!-- Runtime libraries. -->
     <acme4j.version>4.0.0</acme4j.version>
+    <angus-mail.version>2.0.5</angus-mail.version>
     <bouncycastle.version>1.83</bouncycastle.version>
     <commons-codec.version>1.19.0</commons-codec.version>
     <commons-compress.version>1.28.0</commons-compress.version>
@@ -256,6 +257,11 @@
         <groupId>org.shredzone.acme4j</groupId>
         <artifactId>acme4j-client</artifactId>
         <version>${acme4j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.eclipse.angus</groupId>
+        <artifactId>angus-mail</artifactId>
+        <version>${angus-mail.version}</version>
       </dependency>
       <dependency>
         <groupId>org.conscrypt</groupId>

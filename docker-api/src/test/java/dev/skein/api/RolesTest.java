@@ -171,6 +171,7 @@ class RolesTest {
       volume.prune volume.remove volume.move volume.discard volume.recover volume-job.cancel volume.backup
       volume.forget repository.check
       volume.restore volume.snapshots repository.create repository.update repository.remove
+      channel.list channel.create channel.remove alert.test alert.mutes alert.mute alert.unmute
       task.migrate swarm.backup.repository swarm.recover
       """;
 

@@ -11,6 +11,8 @@ import dev.skein.manager.Bootstrap;
 import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
+import dev.skein.manager.alert.control.AlertService;
+import dev.skein.manager.alert.send.ChannelSender;
 import dev.skein.manager.capacity.report.CapacityService;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.capacity.usage.UsageService;
@@ -160,6 +162,7 @@ final class TwoStacks implements AutoCloseable {
         new UsageService(store, usage, clock),
         new CapacityService(store, usage, questions, mutations, ids, clock),
         new ImageRecordsService(store, mutations, clock),
+        new AlertService(store, mutations, new ChannelSender(Map.of()), List::of, ids, clock),
         new TokenService(store, mutations, random, clock));
   }
 

@@ -6,6 +6,8 @@ import dev.skein.manager.access.token.TokenSweeper;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.LegacyLeader;
 import dev.skein.manager.admission.MutationExecutor;
+import dev.skein.manager.alert.control.AlertService;
+import dev.skein.manager.alert.send.ChannelSender;
 import dev.skein.manager.backup.BackupScheduler;
 import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.capacity.report.CapacityService;
@@ -176,6 +178,7 @@ public final class ManagerNode implements AutoCloseable {
     var execs = new ExecBroker(store::state, dispatcher::send, new CopyNodeSelector(questions));
     var upgrades =
         new UpgradeService(config, store, mutations, raft::peers, roster::lead, dispatcher::send);
+    var alertSender = new ChannelSender(System.getenv());
     this.duties =
         List.of(
             new Planning(ids),
@@ -221,6 +224,7 @@ public final class ManagerNode implements AutoCloseable {
             new CapacityService(store, usage.store(), questions, mutations, ids, config.clock()),
             new TransferService(store::state, raft::isLeader),
             auditTrail,
+            new AlertService(store, mutations, alertSender, List::of, ids, config.clock()),
             new TokenService(store, mutations, config.random(), config.clock()),
             views,
             new ControlService(

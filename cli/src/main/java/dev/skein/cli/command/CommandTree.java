@@ -3,6 +3,7 @@ package dev.skein.cli.command;
 import dev.skein.cli.command.access.AuditCommand;
 import dev.skein.cli.command.access.TokenCommands;
 import dev.skein.cli.command.access.UserCommands;
+import dev.skein.cli.command.alert.AlertCommands;
 import dev.skein.cli.command.capacity.CapacityCommand;
 import dev.skein.cli.command.capacity.UsageCommand;
 import dev.skein.cli.command.config.ConfigCommands;
@@ -55,6 +56,7 @@ final class CommandTree {
         new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
         new Entry("task", "Inspect and migrate tasks", TaskInspectCommand::group),
         new Entry("image", "Manage the images of this node", ImageCommands::group),
+        new Entry("alert", "Show problems, and manage notifications", AlertCommands::group),
         new Entry("user", "Manage users and their roles", UserCommands::group),
         new Entry("token", "Manage the tokens of users", TokenCommands::group),
         new Entry("context", "Manage names for daemons", ContextCommands::group),

@@ -15,6 +15,7 @@ import dev.skein.api.backend.ServiceNameGenerator;
 import dev.skein.api.endpoint.access.AuditEndpoints;
 import dev.skein.api.endpoint.access.TokenEndpoints;
 import dev.skein.api.endpoint.access.UserEndpoints;
+import dev.skein.api.endpoint.alert.ChannelEndpoints;
 import dev.skein.api.endpoint.capacity.CapacityEndpoints;
 import dev.skein.api.endpoint.capacity.RearrangeEndpoints;
 import dev.skein.api.endpoint.capacity.StatsEndpoints;
@@ -124,6 +125,7 @@ public final class OperationTable {
     table.addAll(new DashboardEndpoints(client, monitor, dashboard, leaderless).operations());
     table.addAll(new AuditEndpoints(monitor).operations());
     table.addAll(new UserEndpoints(client).operations());
+    table.addAll(new ChannelEndpoints(client).operations());
     table.addAll(new TokenEndpoints(client).operations());
     var lab = System.getenv(LabEndpoints.SOCKET_VARIABLE);
     table.addAll(new LabEndpoints(lab, node, monitor).operations());

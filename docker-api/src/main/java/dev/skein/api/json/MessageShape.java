@@ -86,6 +86,7 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
   private static final Set<String> API_FILES =
       Set.of(
           "skein/v1/api.proto",
+          "skein/v1/alert_api.proto",
           "skein/v1/view.proto",
           "skein/v1/usage.proto",
           "skein/v1/capacity.proto",

@@ -5,10 +5,12 @@ import dev.skein.api.http.ClientIdentity;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.ChangedSpecFields;
+import dev.skein.model.ChannelNames;
 import dev.skein.model.Principals;
 import dev.skein.model.ServiceCounts;
 import dev.skein.model.TokenCredential;
 import dev.skein.model.Vms;
+import dev.skein.proto.v1.AddChannelRequest;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Cluster;
@@ -27,6 +29,7 @@ import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
+import dev.skein.proto.v1.MuteRequest;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeChange;
@@ -39,6 +42,7 @@ import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceChange;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UnmuteRequest;
 import dev.skein.proto.v1.UpgradeRequest;
 import dev.skein.proto.v1.UserSpec;
 import dev.skein.state.ClusterState;
@@ -71,7 +75,7 @@ final class AuditEntry {
   private @Nullable Message before;
 
   /// @param state this manager's replica, or null. The target is looked up in it now, before the
-  ///     request changes or removes the target.
+  ///   request changes or removes the target.
   AuditEntry(OperationBuilder<?> declaration, Request request, @Nullable ClusterState state) {
     this.declaration = declaration;
     this.request = request;
@@ -199,6 +203,13 @@ final class AuditEntry {
       }
       case CreateTokenRequest token -> target(token.getUser());
       case NetworkSpec spec -> named(spec.getName());
+      case AddChannelRequest channel when ChannelNames.isValid(channel.getName()) ->
+          named(channel.getName());
+      case MuteRequest mute -> {
+        named(mute.getSubject());
+        detail("Seconds", Long.toString(mute.getDuration().getSeconds()));
+      }
+      case UnmuteRequest unmute -> named(unmute.getSubject());
       case RepositorySpec spec -> named(spec.getName());
       case CreateVolumeRequest volume -> named(volume.getName());
       case ContainerConfig config -> detail("Image", config.getImage());

@@ -5,6 +5,7 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.admission.UserAdmission;
 import dev.skein.manager.access.write.DeployerRights;
+import dev.skein.manager.alert.admission.ChannelAdmission;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
@@ -43,7 +44,8 @@ public final class Admission {
           ConfigAdmission.CONFIGS,
           ConfigAdmission.SECRETS,
           new UserAdmission(),
-          new RepositoryAdmission());
+          new RepositoryAdmission(),
+          new ChannelAdmission());
 
   private final NodeAdmission nodes;
   private final ClusterAdmission cluster;

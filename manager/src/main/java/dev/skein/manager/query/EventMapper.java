@@ -9,6 +9,7 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.Event;
@@ -271,6 +272,11 @@ final class EventMapper {
     labels(event, change.kind().labels(change.object()));
     var name = change.kind().name(change.object());
     return name == null ? event : event.putAttributes("name", name);
+  }
+
+  /// Only the notifier updates a channel, and its status is no news.
+  static Event.@Nullable Builder channel(Commit commit, ObjectChange<AlertChannel> change) {
+    return change.before() == null || change.after() == null ? named(commit, change) : null;
   }
 
   private static Event.Builder event(String type, @Nullable Object before, @Nullable Object after) {

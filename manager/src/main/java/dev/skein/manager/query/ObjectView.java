@@ -12,6 +12,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
@@ -145,6 +146,14 @@ public final class ObjectView {
   /// Removes a secret's data.
   static Config secret(Config secret) {
     return secret.toBuilder().setSpec(secret.getSpec().toBuilder().clearData()).build();
+  }
+
+  /// Removes the address, and what only the notifier needs.
+  static AlertChannel channel(AlertChannel channel) {
+    var shown = channel.toBuilder();
+    shown.getSpecBuilder().clearAddress();
+    shown.getStatusBuilder().clearTold().clearPending();
+    return shown.build();
   }
 
   /// Removes the private keys.

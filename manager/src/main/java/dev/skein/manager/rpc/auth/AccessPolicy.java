@@ -1,5 +1,6 @@
 package dev.skein.manager.rpc.auth;
 
+import dev.skein.proto.v1.AlertsGrpc;
 import dev.skein.proto.v1.AuditTrailGrpc;
 import dev.skein.proto.v1.CapacityGrpc;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
@@ -46,6 +47,7 @@ enum AccessPolicy {
           Map.entry(HoldersGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ExecRelayGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ExecGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(AlertsGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(TokensGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(UsageRecordsGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(CapacityGrpc.SERVICE_NAME, MANAGERS),

@@ -2,6 +2,7 @@ package dev.skein.worker.image.registry;
 
 import dev.skein.model.ImageName;
 import dev.skein.model.PemKeyReader;
+import dev.skein.model.SystemAuthorities;
 import dev.skein.model.TextFile;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -12,7 +13,6 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -21,8 +21,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManagerFactory;
-import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -199,16 +197,7 @@ record CertsDirectory(Path directory, Path bundle, ImageName image) {
   /// The JDK's authorities, the node's, and those in the files.
   private List<X509Certificate> trusted(List<String> files)
       throws IOException, GeneralSecurityException {
-    var system = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-    system.init((KeyStore) null);
-    var trusted =
-        new ArrayList<>(
-            List.of(((X509TrustManager) system.getTrustManagers()[0]).getAcceptedIssuers()));
-    try {
-      trusted.addAll(Files.exists(bundle) ? PemKeyReader.certificates(bundle) : List.of());
-    } catch (IOException e) {
-      LOG.warn("the authorities in {} are not used: {}", bundle, e.getMessage());
-    }
+    var trusted = new ArrayList<>(SystemAuthorities.read(bundle, LOG::warn));
     for (var file : files) {
       trusted.addAll(PemKeyReader.certificates(directory.resolve(file)));
     }

@@ -7,6 +7,7 @@ import com.google.gson.JsonPrimitive;
 import dev.skein.model.ImageName;
 import dev.skein.model.OutboundProxies;
 import dev.skein.model.RegistryAuths;
+import dev.skein.model.SystemAuthorities;
 import dev.skein.model.TextFile;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;
@@ -29,13 +30,14 @@ import org.slf4j.LoggerFactory;
 public record RegistryConfig(Path dockerConfig, Map<String, String> environment) {
   /// The variable that names other `certs.d` directories, separated by colons.
   public static final String DIRECTORIES_VARIABLE = "SKEIN_CERTS_DIR";
+
   private static final String DIRECTORIES = "/etc/containerd/certs.d:/etc/docker/certs.d";
   private static final Logger LOG = LoggerFactory.getLogger(RegistryConfig.class);
 
   /// An image's repository.
   ///
   /// @param logins asked each time that the registry wants a login; after them the node's own is
-  ///     tried, then none
+  ///   tried, then none
   /// @param patience how long one request may pause in all for a registry that is overloaded
   public RegistryClient open(
       ImageName image, Supplier<List<RegistryAuth>> logins, Duration patience) throws IOException {
@@ -89,7 +91,7 @@ public record RegistryConfig(Path dockerConfig, Map<String, String> environment)
     var roots = environment.getOrDefault(DIRECTORIES_VARIABLE, DIRECTORIES).split(":", -1);
     return CertsDirectory.hosts(
         Stream.of(roots).filter(root -> !root.isEmpty()).map(Path::of).toList(),
-        Path.of(environment.getOrDefault("SSL_CERT_FILE", "/etc/ssl/certs/ca-certificates.crt")),
+        SystemAuthorities.bundle(environment),
         image);
   }
 

@@ -1,0 +1,184 @@
+package dev.skein.cli.command.alert;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.format.HumanUnits;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.ClientAction;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.framework.ListingFlags;
+import dev.skein.model.ChannelNames;
+import dev.skein.model.GoDuration;
+import dev.skein.model.LetterCase;
+import dev.skein.model.TextFile;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AddChannelRequest;
+import dev.skein.proto.v1.AddedChannel;
+import dev.skein.proto.v1.AlertChannel;
+import dev.skein.proto.v1.AlertChannelSpec;
+import dev.skein.proto.v1.AlertChannelStatus;
+import dev.skein.proto.v1.AlertFormat;
+import dev.skein.proto.v1.AlertTestRequest;
+import dev.skein.proto.v1.AlertTestResults;
+import java.io.IOException;
+import java.time.Instant;
+
+/// `skein alert channel …` and `skein alert test`.
+final class ChannelCommands {
+  private static final String PATH = "/skein/v1/alerts/channels";
+  private static final Naming NAMING = new Naming(PATH, "Spec.Name");
+
+  private ChannelCommands() {}
+
+  static Group group() {
+    return new Group(
+        "Manage the receivers of notifications",
+        new Entry("add", "Add a channel", ChannelCommands::add),
+        Entry.ls("List the channels", ChannelCommands::ls),
+        Entry.rm("Remove channels", ChannelCommands::rm));
+  }
+
+  private static Leaf add() {
+    return Leaf.of(
+            "[OPTIONS] NAME URL",
+            "Add a channel that is told of the cluster's problems. URL is a webhook, an ntfy topic,"
+                + " or smtp://USER:PASSWORD@HOST:PORT?from=ADDRESS&to=ADDRESS. It is a secret and"
+                + " is never shown again; with - it is read from standard input.")
+        .flags(
+            Flag.choice(
+                "format",
+                "What the receiver takes; by default the URL decides, and otherwise json",
+                "slack",
+                "discord",
+                "telegram",
+                "ntfy",
+                "json",
+                "mail",
+                "heartbeat"),
+            Flag.duration("after", "How long a problem must last").byDefault("30s"))
+        .examples(
+            "skein alert channel add phone https://ntfy.sh/a-long-secret-topic",
+            "skein alert channel add chat - < webhook.txt",
+            "skein alert channel add ops"
+                + " 'smtp://localhost?from=skein@example.com&to=ops@example.com'")
+        .calls(ClientAction.needing("alerts", ChannelCommands::create));
+  }
+
+  private static int create(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var name = requireName(arguments.argument(0));
+    var url = arguments.argument(1);
+    var format = LetterCase.upper(arguments.text("format", "unspecified"));
+    var request =
+        AddChannelRequest.newBuilder()
+            .setName(name)
+            .setUrl(url.equals("-") ? TextFile.read(System.in, "standard input") : url)
+            .setFormat(AlertFormat.valueOf("ALERT_FORMAT_" + format));
+    arguments.copyDuration("after", request::setAfter);
+    var added = client.post(PATH, request.build(), AddedChannel.getDefaultInstance());
+    context.println(
+        "Channel %1$s sends %2$s to %3$s. Try it with \"skein alert test %1$s\"."
+            .formatted(name, HumanUnits.word(added.getFormat()), added.getReceiver()));
+    return ExitCode.SUCCESS;
+  }
+
+  /// A URL in the place of a name must reach neither an error nor the audit log.
+  private static String requireName(String name) throws FailureException {
+    if (!ChannelNames.isValid(name)) {
+      throw new FailureException(ChannelNames.INVALID);
+    }
+    return name;
+  }
+
+  private static Leaf ls() {
+    return Leaf.of("[OPTIONS]", "List the channels, and say why one fails.")
+        .flags(ListingFlags.FORMAT, ListingFlags.QUIET)
+        .examples("skein alert channel ls")
+        .readOnly()
+        .calls(ClientAction.needing("alerts", ChannelCommands::list));
+  }
+
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var now = context.now();
+    var listing =
+        new Listing<AlertChannel>("ID")
+            .field("ID", AlertChannel::getId)
+            .column("Name", channel -> channel.getSpec().getName())
+            .column("Format", channel -> HumanUnits.word(channel.getSpec().getFormat()))
+            .column("Receiver", channel -> channel.getSpec().getReceiver())
+            .column("After", channel -> after(channel.getSpec()))
+            .column("LastSent", "LAST SENT", channel -> lastSent(channel.getStatus(), now))
+            .column("Error", channel -> error(channel.getStatus(), now));
+    client.each(PATH, AlertChannel.getDefaultInstance(), listing::add);
+    return ListingFlags.print(context, arguments, listing.sortBy("Name"));
+  }
+
+  private static String after(AlertChannelSpec spec) {
+    return spec.hasAfter() ? GoDuration.format(Times.duration(spec.getAfter()).toNanos()) : "";
+  }
+
+  private static String lastSent(AlertChannelStatus status, Instant now) {
+    return status.hasLastSentAt() ? HumanUnits.ago(status.getLastSentAt(), now) : "never";
+  }
+
+  private static String error(AlertChannelStatus status, Instant now) {
+    return status.hasFailingSince()
+        ? "failing for %s: %s"
+            .formatted(
+                HumanUnits.words(Times.instant(status.getFailingSince()), now), status.getError())
+        : "";
+  }
+
+  private static Leaf rm() {
+    return Leaf.of("CHANNEL [CHANNEL...]", "Remove channels, with the messages that wait for them.")
+        .naming(NAMING)
+        .examples("skein alert channel rm chat")
+        .calls(
+            ClientAction.needing(
+                "alerts",
+                (context, arguments, client) -> {
+                  for (var name : arguments.positional()) {
+                    requireName(name);
+                  }
+                  return ForEachArgument.removing(PATH).run(context, arguments, client);
+                }));
+  }
+
+  static Leaf test() {
+    return Leaf.of(
+            "[CHANNEL...]",
+            "Let the leader send a test message to the channels, or to all of them. The exit code"
+                + " is 1 if a receiver does not take it.")
+        .naming(NAMING)
+        .examples("skein alert test", "skein alert test chat")
+        .calls(ClientAction.needing("alerts", ChannelCommands::send));
+  }
+
+  private static int send(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var request = AlertTestRequest.newBuilder().addAllChannels(arguments.positional()).build();
+    var answer =
+        client.post("/skein/v1/alerts/test", request, AlertTestResults.getDefaultInstance());
+    var code = ExitCode.SUCCESS;
+    for (var result : answer.getResultsList()) {
+      if (result.getError().isEmpty()) {
+        context.println("%s: sent to %s".formatted(result.getChannel(), result.getReceiver()));
+      } else {
+        context.printError(
+            "%s: not sent to %s: %s"
+                .formatted(result.getChannel(), result.getReceiver(), result.getError()));
+        code = ExitCode.FAILURE;
+      }
+    }
+    return code;
+  }
+}

@@ -1,0 +1,148 @@
+package dev.skein.manager.alert.send;
+
+import dev.skein.model.GoDuration;
+import dev.skein.model.Times;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.AlertMessage;
+import dev.skein.proto.v1.Condition;
+import dev.skein.proto.v1.Problem;
+import java.time.Duration;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/// A message as plain text for people: a title, and a paragraph for each cause and each recovery.
+final class AlertText {
+  private static final int FOLLOWERS_SHOWN = 8;
+  private static final int NAME_CHARACTERS_MAX = 80;
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("uuuu-MM-dd HH:mm 'UTC'", Locale.ROOT).withZone(ZoneOffset.UTC);
+
+  /// @param problems how many problems it tells of
+  private record Paragraph(String text, int problems) {}
+
+  private final AlertMessage message;
+
+  /// Each cause, with the problems that follow from it.
+  private final Map<Problem, List<Problem>> causes = new LinkedHashMap<>();
+
+  AlertText(AlertMessage message) {
+    this.message = message;
+    var byId = new LinkedHashMap<String, Problem>();
+    message.getProblemsList().forEach(problem -> byId.put(problem.getId(), problem));
+    for (var problem : byId.values()) {
+      var cause = problem;
+      for (var steps = 0; steps < byId.size(); steps++) {
+        cause = byId.getOrDefault(cause.getCausedBy(), cause);
+      }
+      var followers = causes.computeIfAbsent(cause, _ -> new ArrayList<>());
+      if (!cause.equals(problem)) {
+        followers.add(problem);
+      }
+    }
+  }
+
+  /// Returns one line that names the cluster and the first problem.
+  String title() {
+    var parts = new ArrayList<String>();
+    if (!causes.isEmpty()) {
+      parts.add(ids(List.copyOf(causes.keySet()), 1));
+    }
+    if (message.getRecoveredCount() > 0) {
+      parts.add(ids(message.getRecoveredList(), 1) + " ended");
+    }
+    var news = message.getTest() ? "test" : String.join("; ", parts);
+    return "Skein %s: %s".formatted(name(message.getCluster()), news);
+  }
+
+  /// Returns as many paragraphs as fit, and says how many problems were left out.
+  ///
+  /// @param fits must accept a short text
+  String body(Predicate<String> fits) {
+    var paragraphs = paragraphs();
+    var leftOut = message.getOmitted();
+    while (paragraphs.size() > 1 && !fits.test(joined(paragraphs, leftOut))) {
+      leftOut += paragraphs.removeLast().problems();
+    }
+    while (!fits.test(joined(paragraphs, leftOut))) {
+      var text = paragraphs.removeLast().text();
+      paragraphs.add(new Paragraph(shortened(text, text.codePointCount(0, text.length()) - 20), 1));
+    }
+    return joined(paragraphs, leftOut);
+  }
+
+  private static String joined(List<Paragraph> paragraphs, int leftOut) {
+    var text = paragraphs.stream().map(Paragraph::text).collect(Collectors.joining("\n\n"));
+    return leftOut == 0
+        ? text
+        : "%s\n\nThis message leaves out %d more. \"skein alert ls\" lists all present problems."
+            .formatted(text, leftOut);
+  }
+
+  private List<Paragraph> paragraphs() {
+    var paragraphs = new ArrayList<Paragraph>();
+    if (message.getTest()) {
+      paragraphs.add(new Paragraph("This is a test. The cluster's problems will arrive here.", 0));
+    }
+    causes.forEach(
+        (cause, followers) ->
+            paragraphs.add(new Paragraph(begun(cause, followers), 1 + followers.size())));
+    message.getRecoveredList().forEach(each -> paragraphs.add(new Paragraph(ended(each), 1)));
+    return paragraphs;
+  }
+
+  private static String begun(Problem problem, List<Problem> followers) {
+    var lines = new ArrayList<String>();
+    lines.add(
+        (problem.getCondition() == Condition.CONDITION_FAILING ? "Failing: " : "Degraded: ")
+            + UserText.oneLine(problem.getId())
+            + (problem.hasSince()
+                ? ", since " + TIME.format(Times.instant(problem.getSince()))
+                : ""));
+    lines.add(UserText.oneLine(problem.getCause()));
+    lines.add(UserText.oneLine(problem.getRepair()));
+    if (!followers.isEmpty()) {
+      lines.add("It also causes " + ids(followers, FOLLOWERS_SHOWN) + ".");
+    }
+    lines.removeIf(String::isEmpty);
+    return String.join("\n", lines);
+  }
+
+  private String ended(Problem problem) {
+    var text = "Ended: " + UserText.oneLine(problem.getId());
+    if (problem.hasSince()) {
+      var end = problem.hasUntil() ? problem.getUntil() : message.getTime();
+      text += ", after " + length(end.getSeconds() - problem.getSince().getSeconds());
+    }
+    var cause = problem.getCause();
+    var saysMore = !cause.isEmpty() && !cause.equals(problem.getId());
+    return saysMore ? text + "\nThe problem was: " + UserText.oneLine(cause) : text;
+  }
+
+  private static String length(long seconds) {
+    var length = Duration.ofSeconds(Math.max(0, seconds));
+    return length.toDays() >= 2 ? length.toDays() + " days" : GoDuration.format(length.toNanos());
+  }
+
+  private static String ids(List<Problem> problems, int shownMax) {
+    var shown = problems.stream().limit(shownMax).map(problem -> name(problem.getId())).toList();
+    var more = problems.size() - shown.size();
+    return String.join(", ", shown) + (more > 0 ? " and " + more + " more" : "");
+  }
+
+  private static String name(String name) {
+    return shortened(UserText.oneLine(name), NAME_CHARACTERS_MAX);
+  }
+
+  private static String shortened(String text, int charactersMax) {
+    return text.codePointCount(0, text.length()) <= charactersMax
+        ? text
+        : text.substring(0, text.offsetByCodePoints(0, charactersMax - 1)) + "…";
+  }
+}

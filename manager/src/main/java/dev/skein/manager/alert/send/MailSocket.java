@@ -1,0 +1,59 @@
+package dev.skein.manager.alert.send;
+
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
+
+/// A connection to a mail server that bounds what the server sends, which the mail library does
+/// not. Owned by one thread.
+final class MailSocket extends Socket {
+  /// For a whole session, with the server's certificates.
+  private static final int RECEIVED_BYTES_MAX = 256 << 10;
+
+  private long received;
+
+  /// The socket's address keeps the given name, which the certificate must match.
+  void connect(String host, int port) throws IOException {
+    var named = InetAddress.getByAddress(host, InetAddress.getByName(host).getAddress());
+    connect(new InetSocketAddress(named, port));
+  }
+
+  /// Returns this end's address as `EHLO` takes it.
+  String localLiteral() {
+    var local = getLocalAddress();
+    var address = local.getHostAddress().replaceFirst("%.*", "");
+    return (local instanceof Inet6Address ? "[IPv6:" : "[") + address + "]";
+  }
+
+  /// Returns a TLS connection over this one, which verifies the server's name.
+  Socket secured(SSLContext tls) throws IOException {
+    var host = getInetAddress().getHostName();
+    var secured = (SSLSocket) tls.getSocketFactory().createSocket(this, host, getPort(), true);
+    var parameters = secured.getSSLParameters();
+    parameters.setEndpointIdentificationAlgorithm("HTTPS");
+    secured.setSSLParameters(parameters);
+    return secured;
+  }
+
+  @Override
+  public InputStream getInputStream() throws IOException {
+    // The library and TLS read only into buffers.
+    return new FilterInputStream(super.getInputStream()) {
+      @Override
+      public int read(byte[] buffer, int offset, int length) throws IOException {
+        var count = super.read(buffer, offset, length);
+        received += count;
+        if (received > RECEIVED_BYTES_MAX) {
+          throw new SendFailure("the mail server's answers are too long");
+        }
+        return count;
+      }
+    };
+  }
+}

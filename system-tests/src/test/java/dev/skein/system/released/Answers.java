@@ -71,6 +71,7 @@ public final class Answers {
               .map(all -> all.getAsJsonArray("Stacks"))
               .map(JsonArray::asList)
               .orElse(List.of());
+      case "alert_channel" -> client.list("/skein/v1/alerts/channels").asList();
       case "repository" -> client.list("/skein/v1/repositories").asList();
       case "volume" ->
           client.find(route).map(all -> all.getAsJsonArray("Volumes").asList()).orElse(List.of());

@@ -28,8 +28,12 @@ final class SharedClusterStoryTest {
   @Order(3)
   final class KeptConnection extends KeptConnectionStory {}
 
-  /// Last, because it removes nodes.
   @Nested
   @Order(4)
+  final class Channel extends ChannelStory {}
+
+  /// Last, because it removes nodes.
+  @Nested
+  @Order(99)
   final class Scale extends ScaleStory {}
 }

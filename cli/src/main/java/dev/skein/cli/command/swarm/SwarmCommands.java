@@ -172,6 +172,8 @@ public final class SwarmCommands {
   }
 
   static void applySettings(JsonObject spec, Arguments arguments) {
+    arguments.refuseEmpty("name");
+    arguments.copy("name", spec, "Name");
     arguments.copy("autolock", spec, "EncryptionConfig.AutoLockManagers");
     arguments.copy("cert-expiry", spec, "CAConfig.NodeCertExpiry");
     arguments.copy("dispatcher-heartbeat", spec, "Dispatcher.HeartbeatPeriod");
@@ -353,6 +355,7 @@ public final class SwarmCommands {
             SNAPSHOT_INTERVAL,
             STRATEGY,
             AUTO_REBALANCE,
+            Flag.string("name", "string", "The swarm's name in notifications"),
             SwarmUnlockCommands.AUTOLOCK)
         .flags(ClusterBackupFlags.all())
         .flags(ClusterRoutingFlags.all())

@@ -28,6 +28,10 @@ public final class Redaction {
   static final Set<String> SHOWN =
       fields(
           """
+          AlertChannelSpec receiver
+          AlertChannelStatus error
+          AlertMessage id cluster
+          AlertMute subject
           ApiSettings names route
           BackupConfig schedule directory secret repository
           BackupStatus file node

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// @param duration null ends the mute
 public record ChangeMute(String subject, @Nullable Duration duration, Instant now)
     implements Mutation.WithRules {
-  static final int MUTES_MAX = 100;
+  private static final int MUTES_MAX = 100;
   private static final int SUBJECT_CHARACTERS_MAX = 400;
   private static final Duration DURATION_MAX = Duration.ofDays(3650);
 

@@ -22,6 +22,7 @@ import java.time.Duration;
 
 /// Validates new channels. A channel can't be changed, so only the notifier updates one.
 public final class ChannelAdmission implements KindRules<AlertChannel> {
+  private static final Duration AFTER_DEFAULT = Duration.ofSeconds(30);
   private static final Duration AFTER_MAX = Duration.ofDays(1);
 
   @Override
@@ -45,7 +46,8 @@ public final class ChannelAdmission implements KindRules<AlertChannel> {
     if (Times.duration(spec.getAfter()).compareTo(AFTER_MAX) > 0) {
       throw invalid("--after must be at most %s", DurationRules.text(AFTER_MAX));
     }
-    if (spec.hasAfter() && address.format() == AlertFormat.ALERT_FORMAT_HEARTBEAT) {
+    var isHeartbeat = address.format() == AlertFormat.ALERT_FORMAT_HEARTBEAT;
+    if (spec.hasAfter() && isHeartbeat) {
       throw invalid("a heartbeat is told of no problems: leave out --after");
     }
     var stored =
@@ -53,6 +55,9 @@ public final class ChannelAdmission implements KindRules<AlertChannel> {
             .setAddress(UserText.pasted(spec.getAddress()))
             .setFormat(address.format())
             .setReceiver(address.receiver());
+    if (!spec.hasAfter() && !isHeartbeat) {
+      stored.setAfter(Times.proto(AFTER_DEFAULT));
+    }
     return AdmissionResult.of(
         id, ChangeSets.create(kind(), AlertChannel.newBuilder().setId(id).setSpec(stored).build()));
   }

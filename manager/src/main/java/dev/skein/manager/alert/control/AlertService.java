@@ -29,6 +29,8 @@ import dev.skein.proto.v1.MuteResponse;
 import dev.skein.proto.v1.MuteSummary;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
+import dev.skein.proto.v1.RemoveObjectRequest;
+import dev.skein.proto.v1.RemoveObjectResponse;
 import dev.skein.proto.v1.UnmuteRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
@@ -47,7 +49,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.function.Supplier;
 
-/// Adds and tests channels, and keeps the mutes, on the leader. Thread-safe.
+/// Adds, removes and tests channels, and keeps the mutes, on the leader. Thread-safe.
 public final class AlertService extends AlertsGrpc.AlertsImplBase {
   private static final int MATCHES_SHOWN = 10;
 
@@ -101,6 +103,18 @@ public final class AlertService extends AlertsGrpc.AlertsImplBase {
               .setIndex(done.index())
               .build();
         });
+  }
+
+  @Override
+  public void removeChannel(
+      RemoveObjectRequest request, StreamObserver<RemoveObjectResponse> observer) {
+    var removal =
+        new Mutation.RemoveObject(
+            request.toBuilder().setKindValue(Kinds.ALERT_CHANNEL.number()).build());
+    UnaryResponse.to(
+        observer,
+        () ->
+            RemoveObjectResponse.newBuilder().setIndex(mutations.commit(removal).index()).build());
   }
 
   @Override

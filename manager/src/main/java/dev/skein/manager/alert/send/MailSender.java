@@ -65,7 +65,7 @@ final class MailSender extends SMTPTransport {
 
   /// The library has no call that takes both a socket and a login.
   @Override
-  protected boolean protocolConnect(
+  protected synchronized boolean protocolConnect(
       @Nullable String host, int port, @Nullable String user, @Nullable String password)
       throws MessagingException {
     var login = settings.login() == null ? new String[2] : settings.login().split(":", 2);
@@ -76,7 +76,7 @@ final class MailSender extends SMTPTransport {
     var domain = settings.from().substring(settings.from().indexOf('@'));
     var mail =
         new MimeMessage(session) {
-          /// Mailboxes recognize a message that is sent again.
+          // Mailboxes recognize a message that is sent again.
           @Override
           protected void updateMessageID() throws MessagingException {
             setHeader("Message-ID", "<skein." + message.getId() + domain + ">");

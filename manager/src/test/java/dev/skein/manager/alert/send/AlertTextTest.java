@@ -1,0 +1,80 @@
+package dev.skein.manager.alert.send;
+
+import static dev.skein.manager.alert.send.Samples.NOW;
+import static dev.skein.manager.alert.send.Samples.message;
+import static dev.skein.manager.alert.send.Samples.nodeDown;
+import static dev.skein.manager.alert.send.Samples.service;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.model.Times;
+import org.junit.jupiter.api.Test;
+
+class AlertTextTest {
+  @Test
+  void aDeadNodeWithFortyServicesIsOneShortParagraph() {
+    var message = message().addProblems(nodeDown());
+    for (var i = 0; i < 40; i++) {
+      // A chain of causes leads to its first.
+      var cause = i == 1 ? "replicas-failing/s0" : "node-down/w1";
+      message.addProblems(service("s" + i, "A replica is missing.").setCausedBy(cause));
+    }
+
+    var text = new AlertText(message.build());
+
+    assertThat(text.title()).isEqualTo("Skein prod: node-down/w1");
+    assertThat(text.body(_ -> true))
+        .isEqualTo(
+            """
+            Failing: node-down/w1, since 2030-05-06 06:55 UTC
+            Node w1 is down.
+            Start it, or run "skein node rm w1".
+            It also causes replicas-failing/s0, replicas-failing/s1, replicas-failing/s2, \
+            replicas-failing/s3, replicas-failing/s4, replicas-failing/s5, replicas-failing/s6, \
+            replicas-failing/s7 and 32 more.\
+            """);
+  }
+
+  @Test
+  void aRecoverySaysHowLongTheProblemLasted() {
+    var ended = nodeDown().setUntil(Times.timestamp(NOW.minusSeconds(30)));
+    var text = new AlertText(message().addRecovered(ended).build());
+
+    assertThat(text.title()).isEqualTo("Skein prod: node-down/w1 ended");
+    assertThat(text.body(_ -> true))
+        .isEqualTo("Ended: node-down/w1, after 12m4s\nThe problem was: Node w1 is down.");
+  }
+
+  @Test
+  void aProblemWhoseCauseIsNotInTheMessageIsToldInFull() {
+    var problem = service("web", "A replica is missing.").setCausedBy("node-down/w1");
+
+    assertThat(new AlertText(message().addProblems(problem).build()).body(_ -> true))
+        .isEqualTo("Degraded: replicas-failing/web\nA replica is missing.\nLook at its logs.");
+  }
+
+  @Test
+  void whatDoesNotFitIsCounted() {
+    var body = new AlertText(Samples.large("x")).body(each -> each.length() <= 2_500);
+
+    assertThat(body)
+        .contains("replicas-failing/s1\n")
+        .doesNotContain("replicas-failing/s2")
+        .contains("leaves out 35 more");
+  }
+
+  @Test
+  void aParagraphThatIsTooLongAloneIsCutBetweenCharacters() {
+    var body = new AlertText(Samples.large("🚒")).body(each -> each.length() <= 500);
+
+    assertThat(body).hasSizeBetween(450, 500).contains("🚒…").contains("leaves out 36 more");
+  }
+
+  @Test
+  void noNameBeginsALineOfItsOwn() {
+    var problem = service("a\r\nBcc: b", "c").setCause("d\nFailing: e");
+    var text = new AlertText(message().setCluster("p\nq").addProblems(problem).build());
+
+    assertThat(text.title()).isEqualTo("Skein p\\nq: replicas-failing/a\\r\\nBcc: b");
+    assertThat(text.body(_ -> true).lines()).hasSize(3);
+  }
+}

@@ -3,6 +3,7 @@ package dev.skein.host.process;
 import dev.skein.host.libc.Libc;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -157,9 +158,9 @@ public final class DaemonPriority {
     if (ProcFs.stat(leader.pid()).filter(stat -> stat.session() == leader.pid()).isEmpty()) {
       return false;
     }
-    try {
-      Files.writeString(autogroup, Integer.toString(TASK_STEPS), StandardOpenOption.WRITE);
-      return true;
+    try (var file = Files.newByteChannel(autogroup, StandardOpenOption.WRITE)) {
+      // The kernel takes no byte if another session has just had its turn.
+      return file.write(StandardCharsets.US_ASCII.encode(Integer.toString(TASK_STEPS))) > 0;
     } catch (IOException e) {
       LOG.trace("the session of {} keeps its priority for now", leader, e);
       return false;

@@ -44,33 +44,49 @@ class DaemonPriorityTest {
     assertThat(niceAfter(DaemonPriority.asTask())).isEqualTo(Math.min(19, own + 8));
   }
 
-  @Test
-  void aTasksSessionGoesAfterOtherSessions() throws Exception {
-    assumeTrue(Files.exists(Path.of("/proc/self/autogroup")), "the kernel has no autogroups");
-    var task = new ProcessBuilder("setsid", "sleep", "60").start();
-    try {
-      DaemonPriority.lowerSession(ProcFs.stat(task.pid()).orElseThrow().id());
-      Polling.Condition lowered =
-          () -> ProcFs.table(task.pid() + "/autogroup").toString().contains("nice 8");
-      assertThat(Polling.until(Duration.ofSeconds(30), lowered)).isTrue();
-    } finally {
-      task.destroyForcibly();
+  /// Lowers several sessions at once, and prints whether that has worked.
+  static final class Lowering {
+    public static void main(String[] args) throws Exception {
+      var tasks = new ArrayList<Process>();
+      try {
+        for (int i = 0; i < 4; i++) {
+          tasks.add(new ProcessBuilder("setsid", "sleep", "60").start());
+        }
+        tasks.forEach(
+            task -> DaemonPriority.lowerSession(ProcFs.stat(task.pid()).orElseThrow().id()));
+        IO.println(
+            Polling.until(
+                Duration.ofSeconds(30), () -> tasks.stream().allMatch(Lowering::isLowered)));
+      } finally {
+        tasks.forEach(Process::destroyForcibly);
+      }
     }
+
+    private static boolean isLowered(Process task) {
+      return ProcFs.table(task.pid() + "/autogroup").toString().contains("nice 8");
+    }
+  }
+
+  @Test
+  void tasksSessionsGoAfterOthersAlthoughTheKernelLimitsTheRateOfChanges() throws Exception {
+    assumeTrue(Files.exists(Path.of("/proc/self/autogroup")), "the kernel has no autogroups");
+    var isRoot = System.getProperty("user.name").equals("root");
+    var limited = isRoot ? List.of("setpriv", "--bounding-set=-sys_admin") : List.<String>of();
+    assertThat(java(limited, Lowering.class).inputReader().lines()).containsExactly("true");
+  }
+
+  private static Process java(List<String> before, Class<?> main) throws IOException {
+    var command = new ArrayList<>(before);
+    command.add(ProcessHandle.current().info().command().orElseThrow());
+    command.add("--enable-native-access=ALL-UNNAMED");
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
+    return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
   }
 
   @Test
   void theDaemonGoesBeforeWhatItStarts() throws Exception {
     assumeTrue(System.getProperty("user.name").equals("root"), "only root may");
-    var process =
-        new ProcessBuilder(
-                List.of(
-                    ProcessHandle.current().info().command().orElseThrow(),
-                    "--enable-native-access=ALL-UNNAMED",
-                    "-cp",
-                    System.getProperty("java.class.path"),
-                    Raised.class.getName()))
-            .redirectError(ProcessBuilder.Redirect.INHERIT)
-            .start();
+    var process = java(List.of(), Raised.class);
     assertThat(process.inputReader().readLine()).isEqualTo("-10 0");
     assertThat(process.inputReader().readLine()).isEqualTo("-7 0");
     assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();

@@ -54,6 +54,7 @@
     <protobuf.version>4.36.2</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
     <cron-utils.version>9.2.1</cron-utils.version>
+    <re2j.version>1.8</re2j.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml.version>2.10</snakeyaml.version>
     <tomlj.version>2.2.0</tomlj.version>
@@ -222,6 +223,11 @@
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
         <version>${gson.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.google.re2j</groupId>
+        <artifactId>re2j</artifactId>
+        <version>${re2j.version}</version>
       </dependency>
       <dependency>
         <groupId>dnsjava</groupId>

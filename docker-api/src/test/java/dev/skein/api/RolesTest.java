@@ -65,6 +65,7 @@ class RolesTest {
       service.convergence | 200 200/404 200/404 200 | $S_web
       service.stats       | 200 200/404 200/404 200 | $S_web
       service.logs        | 403 403     200/404 200 | $S_web?stdout=1
+      log.search          | 403 403     200/404 200 | ?stdout=1&sources=$S_web
       task.list           | 200 200     200     200
       task.list           | 200 200/404 200/404 200 | ?filters=%7B%22service%22:%5B%22$S_web%22%5D%7D
       task.inspect        | 200 200/404 200/404 200 | $TASK

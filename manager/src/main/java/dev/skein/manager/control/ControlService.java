@@ -254,6 +254,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   }
 
   @Override
+  public void searchLogs(LogsRequest request, StreamObserver<LogsResponse> observer) {
+    logs.accept(request, observer);
+  }
+
+  @Override
   public void stats(StatsRequest request, StreamObserver<StatsResponse> observer) {
     UnaryResponse.to(
         observer,

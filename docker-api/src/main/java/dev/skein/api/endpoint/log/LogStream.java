@@ -4,6 +4,7 @@ import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.operation.AccessLevel.INSPECT;
 import static dev.skein.api.operation.Operation.operation;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNullElse;
 
 import com.google.protobuf.Timestamp;
 import dev.skein.api.backend.ControlClient;
@@ -16,6 +17,7 @@ import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.GetResponse;
 import dev.skein.proto.v1.LogOptions;
+import dev.skein.proto.v1.LogSearch;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.ObjectKind;
 import io.grpc.StatusException;
@@ -24,6 +26,7 @@ import java.nio.ByteBuffer;
 import java.util.LinkedHashSet;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// `/services/{id}/logs` and `/tasks/{id}/logs`, in Docker's frames: a byte for the stream, three
 /// zeros, the length as a big-endian 32-bit integer, and one line with its newline ([LineFrames]).
@@ -33,11 +36,13 @@ import java.util.regex.Pattern;
 /// task's name, and a follower gets lines that stay unfinished. With `notices=1`, frames of stream
 /// 4 tell what is no failure, and tell a follower each warning when it arises.
 ///
-/// @param kind of the object in the path
-public record LogStream(ControlClient control, ObjectKind kind) {
+/// `/skein/v1/logs` answers in the same frames. It searches: it also reads the logs of tasks and
+/// services that are gone, and the nodes send only the lines that match.
+public record LogStream(ControlClient control) {
   public static final byte STDOUT = 1;
   public static final byte STDERR = 2;
   public static final byte SYSTEM_ERROR = 3;
+
   /// The query parameters of all logs.
   public static final String OPTIONS = "?follow&tail&stdout&stderr&since&until&timestamps";
 
@@ -47,29 +52,54 @@ public record LogStream(ControlClient control, ObjectKind kind) {
   /// The response with a log, or with a command's output.
   public static final ReplyFormat<Response> FRAMES = ReplyFormat.bytes(FRAMED, RAW);
 
+  private static final String TASK_OPTIONS = OPTIONS + "&details&names&warnings&notices";
   private static final byte NOTICE = 4;
   private static final int FRAME_HEADER_BYTES = 8;
   private static final int MAX_WARNINGS = 100;
   private static final Pattern TAIL = Pattern.compile("-?[0-9]{1,9}");
 
-  /// The operation at a path that has the parameter `id`.
-  public Operation<?, ?> declared(String path, String action) {
-    return operation("GET " + path + OPTIONS + "&details&names&warnings&notices", action, INSPECT)
+  /// The operation at a path whose parameter `id` names an object of this kind.
+  public Operation<?, ?> declared(ObjectKind kind, String path, String action) {
+    return operation("GET " + path + TASK_OPTIONS, action, INSPECT)
         .forDocker(Quirk.UNFRAMES_TERMINAL_LOGS)
-        .answers(FRAMES, this::handle);
+        .answers(FRAMES, request -> read(kind, request));
   }
 
-  private Response handle(ApiRequest<?> request) throws StatusException {
-    var options = options(request);
+  /// The search. `sources` are services and tasks with commas between them, as in [LogSearch], and
+  /// `grep` is a pattern in RE2's syntax.
+  public Operation<?, ?> search() {
+    var path = "/skein/v1/logs" + TASK_OPTIONS + "&sources&stack&grep&ignoreCase";
+    return operation("GET " + path, "log.search", INSPECT)
+        .answers(FRAMES, this::search)
+        .needsNewLeader("can't search logs: upgrade the managers");
+  }
+
+  private Response read(ObjectKind kind, ApiRequest<?> request) throws StatusException {
+    var options = options(request).toBuilder().setUnfinishedLines(request.flag("names"));
     // Fail now if the object is missing: a started stream can't change its status.
     var found = control.get(kind, request.parameter("id"));
     var framed = !hasTerminal(found) || !request.has(Quirk.UNFRAMES_TERMINAL_LOGS);
-    var logs =
-        LogsRequest.newBuilder()
-            .setRef(id(found))
-            .setKind(kind)
-            .setOptions(options.toBuilder().setUnfinishedLines(request.flag("names")))
-            .build();
+    var logs = LogsRequest.newBuilder().setRef(id(found)).setKind(kind).setOptions(options);
+    return stream(request, new ServiceLogReader(control, logs.build()), framed);
+  }
+
+  private Response search(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var logs = LogsRequest.newBuilder().setOptions(options(request));
+    logs.getOptionsBuilder()
+        .setUnfinishedLines(request.flag("names"))
+        .getPatternBuilder()
+        .setText(requireNonNullElse(request.query("grep"), ""))
+        .setIgnoreCase(request.flag("ignoreCase"));
+    var sources = requireNonNullElse(request.query("sources"), "").split(",", -1);
+    logs.getSearchBuilder()
+        .setStack(requireNonNullElse(request.query("stack"), ""))
+        .addAllSources(Stream.of(sources).filter(source -> !source.isEmpty()).toList());
+    var parts = new ServiceLogReader(control, logs.build());
+    parts.awaitFound();
+    return stream(request, parts, true);
+  }
+
+  private static Response stream(ApiRequest<?> request, ServiceLogReader parts, boolean framed) {
     var lines =
         new LineFrames(request.flag("timestamps"), request.flag("details"), request.flag("names"));
     var warnAtOnce = request.flag("warnings");
@@ -80,7 +110,6 @@ public record LogStream(ControlClient control, ObjectKind kind) {
           Response.Sink sink = framed ? client : frames -> client.write(unframed(frames));
           var warnings = new LinkedHashSet<String>();
           try {
-            var parts = new ServiceLogReader(control, logs);
             for (var part = parts.read(); part != null; part = parts.read()) {
               if (parts.isInterrupted()) {
                 // The next leader is asked for all missing lines, and repeats its warnings.
@@ -90,7 +119,7 @@ public record LogStream(ControlClient control, ObjectKind kind) {
               if (frames.length > 0) {
                 sink.write(frames);
               }
-              var notice = part.getNotice() + (options.getFollow() ? part.getWarning() : "");
+              var notice = part.getNotice() + (request.flag("follow") ? part.getWarning() : "");
               if (withNotices && !notice.isEmpty()) {
                 sink.write(frame(NOTICE, notice));
               }

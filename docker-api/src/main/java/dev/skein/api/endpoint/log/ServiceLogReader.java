@@ -7,6 +7,8 @@ import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
 import io.grpc.StatusException;
 import io.grpc.stub.BlockingClientCall;
+import java.util.ArrayDeque;
+import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /// Reads the logs of a service or a task. A follower continues with the next leader, each line
@@ -14,6 +16,10 @@ import org.jspecify.annotations.Nullable;
 final class ServiceLogReader {
   private final ControlClient control;
   private final LogPositions positions = new LogPositions();
+
+  /// The warnings and notices that came before a search found something.
+  private final ArrayDeque<LogsResponse> early = new ArrayDeque<>();
+
   private LogsRequest request;
   private @Nullable BlockingClientCall<?, LogsResponse> call;
   private LogLine last = LogLine.getDefaultInstance();
@@ -24,15 +30,36 @@ final class ServiceLogReader {
     this.request = request;
   }
 
+  /// Begins a search, and fails if it is refused or finds no service and no task.
+  void awaitFound() throws StatusException, InterruptedException {
+    var begun = begin();
+    call = begun;
+    try {
+      for (var part = begun.read(); part != null && !part.getFound(); part = begun.read()) {
+        early.add(part);
+      }
+    } catch (StatusException e) {
+      // A node that was not asked may have the logs.
+      var text = new StringJoiner("; ").add(String.valueOf(e.getStatus().getDescription()));
+      early.forEach(part -> text.add(part.getWarning() + part.getNotice()));
+      throw e.getStatus().withDescription(text.toString()).asException();
+    }
+  }
+
+  private BlockingClientCall<?, LogsResponse> begin() {
+    var leader = control.stream();
+    return request.hasSearch() ? leader.searchLogs(request) : leader.logs(request);
+  }
+
   /// Waits for the next part, or returns null at the end. A follower also waits while there is no
   /// leader.
   @Nullable LogsResponse read() throws StatusException, InterruptedException {
     while (true) {
       try {
         if (call == null) {
-          call = control.stream().logs(request);
+          call = begin();
         }
-        var part = call.read();
+        var part = early.isEmpty() ? call.read() : early.remove();
         if (part != null) {
           note(part);
         }

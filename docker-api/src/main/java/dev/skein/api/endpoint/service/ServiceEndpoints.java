@@ -74,8 +74,9 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
             .answers(ReplyFormat.view(UpdateWarnings.class), this::remove),
         operation("GET /skein/v1/services/{id}/explain", "service.explain", VIEW)
             .answers(ExplainServiceResponse.class, request -> explain(request.parameter("id"))),
-        new LogStream(control, ObjectKind.OBJECT_KIND_SERVICE)
-            .declared("/services/{id}/logs", "service.logs"));
+        new LogStream(control)
+            .declared(ObjectKind.OBJECT_KIND_SERVICE, "/services/{id}/logs", "service.logs"),
+        new LogStream(control).search());
   }
 
   private Response inspect(ApiRequest<?> request) throws StatusException, InterruptedException {

@@ -40,8 +40,8 @@ public record TaskEndpoints(ControlClient control, LocalNode node) {
         operation("GET /tasks/{id}", "task.inspect", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
             .answers(ReplyFormat.view(Task.class), this::inspect),
-        new LogStream(control, ObjectKind.OBJECT_KIND_TASK)
-            .declared("/tasks/{id}/logs", "task.logs"));
+        new LogStream(control)
+            .declared(ObjectKind.OBJECT_KIND_TASK, "/tasks/{id}/logs", "task.logs"));
   }
 
   private Response list(ApiRequest<?> request) throws StatusException, InterruptedException {

@@ -7,12 +7,10 @@ import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.LogUnsubscription;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.PublishLogsResponse;
 import dev.skein.proto.v1.Task;
@@ -48,9 +46,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Collects the logs of services and tasks on the leader.
 ///
-/// Each call asks every node that has tasks of it; missing logs become warnings. A follower also
-/// gets tasks and nodes that appear later. The bookkeeping runs on the dispatcher's thread; lines
-/// go straight from the agents' streams to the client.
+/// Each call asks every node that has tasks of it, and a search asks all nodes; missing logs become
+/// warnings. A follower also gets tasks and nodes that appear later. The bookkeeping runs on the
+/// dispatcher's thread; lines go straight from the agents' streams to the client.
 public final class LogBroker implements DispatchListener {
 
   /// Maximum concurrent calls; further ones are refused.
@@ -86,7 +84,7 @@ public final class LogBroker implements DispatchListener {
     leadership = new Leadership(store, loop, send);
   }
 
-  /// Answers Control.Logs. The caller must have checked that this manager leads.
+  /// Answers Control.Logs and SearchLogs. The caller must have checked that this manager leads.
   public void logs(LogsRequest asked, StreamObserver<LogsResponse> observer) {
     var out = (ServerCallStreamObserver<LogsResponse>) observer;
     var current = leadership;
@@ -105,21 +103,14 @@ public final class LogBroker implements DispatchListener {
       out.onError(Rejection.denied(Principals.CURRENT.get(), UserRole.USER_ROLE_DEPLOYER));
       return;
     }
-    var service = LogTarget.service(scope, asked);
-    var task = service == null ? LogTarget.task(scope, asked) : null;
-    if (service == null && task == null) {
-      var kind = asked.getKind() == ObjectKind.OBJECT_KIND_TASK ? "task" : "service";
-      out.onError(Rejection.notFound("%s %s not found", kind, asked.getRef()));
+    LogTarget target;
+    try {
+      target = LogTarget.of(scope, asked);
+    } catch (Rejection refused) {
+      out.onError(refused);
       return;
     }
-    var client = new LogClient(out);
-    var call =
-        new LogCall(
-            asked,
-            client,
-            service == null ? Objects.requireNonNull(task).getServiceId() : service.getId(),
-            task == null ? "" : task.getId(),
-            clock);
+    var call = new LogCall(asked, new LogClient(out), target, clock);
     out.setOnCancelHandler(() -> current.loop.execute(() -> forget(current, call)));
     current.loop.execute(() -> open(current, call, now));
   }
@@ -133,18 +124,30 @@ public final class LogBroker implements DispatchListener {
     }
     var now = state.index() > asSeen.index() ? state : asSeen;
     calls.add(call);
-    subscribe(current, now, call, now.tasksOfService(call.serviceId), false);
+    if (!call.target.serviceIds().isEmpty()) {
+      call.found();
+    }
+    var searched = now.nodes().values().stream().map(Node::getId).toList();
+    subscribe(current, now, call, call.target.tasks(now), searched, false);
     endIfDone(call);
   }
 
   /// Asks the nodes of those of these tasks that the call wants and that were not asked for yet.
   ///
+  /// @param searched the nodes that a search asks for the logs of other tasks
   /// @param later whether the client was already served: it wants all new lines, not a tail
   private void subscribe(
-      Leadership current, ClusterState now, LogCall call, Iterable<Task> tasks, boolean later) {
+      Leadership current,
+      ClusterState now,
+      LogCall call,
+      Iterable<Task> tasks,
+      List<String> searched,
+      boolean later) {
     var byNode = new TreeMap<String, List<Task>>();
+    var searches = call.target.search() == null ? Set.<String>of() : Set.copyOf(searched);
+    searches.forEach(nodeId -> byNode.put(nodeId, new ArrayList<>()));
     for (var task : tasks) {
-      if (call.wants(task) && AssignmentBuilder.isAssigned(task) && call.ask(task)) {
+      if (call.target.wants(task) && AssignmentBuilder.isAssigned(task) && call.ask(task)) {
         byNode.computeIfAbsent(task.getNodeId(), ignored -> new ArrayList<>()).add(task);
       }
     }
@@ -160,10 +163,7 @@ public final class LogBroker implements DispatchListener {
       for (var task : entry.getValue()) {
         logs.sources.put(task.getId(), LogLineOrigin.of(now, task));
       }
-      var message =
-          LogSubscription.newBuilder()
-              .setSubscriptionId(logs.id)
-              .setOptions(call.options(logs, later));
+      var message = call.subscription(logs, searches.contains(logs.nodeId), later);
       entry.getValue().forEach(task -> message.addTaskIds(task.getId()));
       var sent =
           current.send.test(
@@ -182,11 +182,11 @@ public final class LogBroker implements DispatchListener {
   private static void away(ClusterState now, NodeLogs logs) {
     var call = logs.call;
     var node = now.node(logs.nodeId);
-    var tasks = count(logs.sources.size());
     if (node == null) {
-      var gone = "node %s was removed, and with it the logs of %s".formatted(logs.nodeId, tasks);
+      var gone =
+          "node %s was removed, and with it the logs of %s".formatted(logs.nodeId, logs.tasks());
       // The service's logs are as complete as they will ever be. A single task has none.
-      if (call.taskId.isEmpty()) {
+      if (call.target.hasWholeService()) {
         call.client.notice(gone);
       } else {
         call.client.warn(gone);
@@ -196,14 +196,8 @@ public final class LogBroker implements DispatchListener {
     // A follower gets them when the node returns, which after a change of leader is at once.
     call.askAgain(logs);
     if (!call.resumes() || !call.mayGrow(now) || NodeStates.isDown(node)) {
-      call.client.warn(
-          "node %s is not connected: the logs of %s are missing"
-              .formatted(nodeName(now, logs.nodeId), tasks));
+      logs.tellMissing("is not connected");
     }
-  }
-
-  private static String count(int tasks) {
-    return tasks == 1 ? "1 task" : tasks + " tasks";
   }
 
   private static String nodeName(ClusterState state, String nodeId) {
@@ -235,7 +229,7 @@ public final class LogBroker implements DispatchListener {
     if (!subscriptions.containsKey(logs.id)) {
       return;
     }
-    if (broken) {
+    if (broken && !logs.tooOld) {
       lost(logs, "was lost");
     } else {
       close(logs);
@@ -256,7 +250,7 @@ public final class LogBroker implements DispatchListener {
   private void endIfDone(LogCall call) {
     if (call.open.isEmpty() && calls.contains(call) && !call.mayGrow(state)) {
       calls.remove(call);
-      call.client.complete();
+      call.complete();
     }
   }
 
@@ -293,7 +287,7 @@ public final class LogBroker implements DispatchListener {
     }
     for (var call : List.copyOf(calls)) {
       if (call.follows()) {
-        subscribe(current, state, call, state.tasksOfNode(nodeId), true);
+        subscribe(current, state, call, state.tasksOfNode(nodeId), List.of(nodeId), true);
       }
     }
   }
@@ -309,9 +303,7 @@ public final class LogBroker implements DispatchListener {
   }
 
   private void lost(NodeLogs logs, String how) {
-    logs.call.client.warn(
-        "node %s %s: the logs of %s are missing"
-            .formatted(nodeName(state, logs.nodeId), how, count(logs.sources.size())));
+    logs.tellMissing(how);
     logs.call.lost(logs);
     close(logs);
   }
@@ -345,14 +337,18 @@ public final class LogBroker implements DispatchListener {
       }
       case Resync resync -> {
         for (var call : calls) {
-          appeared.put(call.serviceId, List.copyOf(resync.after().tasksOfService(call.serviceId)));
+          for (var id : call.target.serviceIds()) {
+            appeared.put(id, List.copyOf(resync.after().tasksOfService(id)));
+          }
         }
       }
     }
     for (var call : List.copyOf(calls)) {
-      var tasks = call.follows() ? appeared.get(call.serviceId) : null;
-      if (tasks != null) {
-        subscribe(current, event.after(), call, tasks, true);
+      for (var id : call.target.serviceIds()) {
+        var tasks = call.follows() ? appeared.get(id) : null;
+        if (tasks != null) {
+          subscribe(current, event.after(), call, tasks, List.of(), true);
+        }
       }
       endIfDone(call);
     }

@@ -2,34 +2,38 @@ package dev.skein.manager.session.log;
 
 import com.google.protobuf.Timestamp;
 import dev.skein.model.LogPositions;
-import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.LogOptions;
+import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.LogsRequest;
+import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
+import io.grpc.Status;
 import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
-/// One client's call for logs. Owned by the dispatcher's thread.
+/// One client's call for logs. Owned by the dispatcher's thread, except where a method says
+/// otherwise.
 final class LogCall {
+
+  /// So many positions fit into a message of a node's session.
+  private static final int SEARCH_POSITIONS_MAX = 20_000;
 
   final LogClient client;
   final LogMerge merge;
 
-  /// Of the service that was asked for, or whose task was.
-  final String serviceId;
-
-  /// Id of the requested task, or "".
-  final String taskId;
+  final LogTarget target;
 
   /// The node that was asked for each task, by their ids.
   private final Map<String, String> known = new HashMap<>();
 
   final Set<NodeLogs> open = new HashSet<>();
+
   /// How far the client was served: a follower continues there when a lost node returns.
   final LogPositions positions = new LogPositions();
 
@@ -37,18 +41,55 @@ final class LogCall {
   // Time of the last line of each lost node that sends no positions.
   private final Map<String, Timestamp> seenOfNode = new HashMap<>();
 
-  LogCall(
-      LogsRequest asked, LogClient client, String serviceId, String taskId, InstantSource clock) {
+  // Written on the threads of the nodes' streams.
+  private final Set<String> heardNodes = ConcurrentHashMap.newKeySet();
+  private boolean found;
+
+  LogCall(LogsRequest asked, LogClient client, LogTarget target, InstantSource clock) {
     options = asked.getOptions();
     options.getPositionsList().forEach(positions::add);
     this.client = client;
     this.merge = new LogMerge(client, !options.getFollow(), clock);
-    this.serviceId = serviceId;
-    this.taskId = taskId;
+    this.target = target;
   }
 
-  boolean wants(Task task) {
-    return taskId.isEmpty() ? task.getServiceId().equals(serviceId) : task.getId().equals(taskId);
+  /// Tells a searching client, once, that there is a service or a task. Thread-safe.
+  void found() {
+    synchronized (this) {
+      if (!found && target.search() != null) {
+        client.add(LogsResponse.newBuilder().setFound(true).build(), () -> {});
+      }
+      found = true;
+    }
+    client.flush();
+  }
+
+  /// Notes that a node has answered; false if it has before. Thread-safe.
+  boolean heard(String nodeId) {
+    return heardNodes.add(nodeId);
+  }
+
+  /// Whether a node that ignores the pattern would send the wrong lines.
+  boolean needsPattern() {
+    return !options.getPattern().getText().isEmpty()
+        || (options.hasPattern() && options.hasUntil() && options.getTail() >= 0);
+  }
+
+  /// Ends the call after its last line, and tells what a search has not found.
+  void complete() {
+    var missing = String.join(", ", target.missing());
+    if (missing.isEmpty() || resumes()) {
+      client.complete(Status.OK);
+    } else if (isFound()) {
+      client.warn("no such task or service: " + missing);
+      client.complete(Status.OK);
+    } else {
+      client.complete(Status.NOT_FOUND.withDescription("no such task or service: " + missing));
+    }
+  }
+
+  private synchronized boolean isFound() {
+    return found;
   }
 
   /// Notes that the task's node is asked; false if it was already. A machine that has migrated has
@@ -77,24 +118,30 @@ final class LogCall {
 
   /// Whether a follower may still get more.
   boolean mayGrow(ClusterState now) {
-    if (!follows()) {
-      return false;
-    }
-    if (taskId.isEmpty()) {
-      return now.service(serviceId) != null;
-    }
-    var task = now.task(taskId);
-    return task != null && !TaskStates.isTerminal(task.getStatus().getState());
+    return follows() && target.mayGrow(now);
   }
 
-  /// The options to send to a node.
+  /// What to ask of a node, without the ids of the tasks.
   ///
+  /// @param searches whether the node adds the logs of other tasks
   /// @param later whether the client was already served: it wants all new lines, not a tail
-  LogOptions options(NodeLogs logs, boolean later) {
-    var asked =
-        options.toBuilder()
-            .clearPositions()
-            .addAllPositions(positions.of(logs.sources::containsKey));
+  LogSubscription.Builder subscription(NodeLogs logs, boolean searches, boolean later) {
+    var message = LogSubscription.newBuilder().setSubscriptionId(logs.id);
+    var stopped = positions.of(logs.sources::containsKey);
+    var search = target.search();
+    if (searches && search != null) {
+      var resumed = resumes() || heardNodes.contains(logs.nodeId);
+      // Only the nodes know which of them has the log of a task that is gone.
+      var possible =
+          positions.of(id -> resumed && logs.nodeId.equals(known.getOrDefault(id, logs.nodeId)));
+      if (possible.size() <= SEARCH_POSITIONS_MAX) {
+        stopped = possible;
+        message.setSearch(search).setResumed(resumed);
+      } else {
+        client.notice("node %s continues only with its present tasks".formatted(logs.nodeName));
+      }
+    }
+    var asked = options.toBuilder().clearPositions().addAllPositions(stopped);
     if (later) {
       asked.setTail(-1);
       var seen = seenOfNode.get(logs.nodeId);
@@ -102,7 +149,7 @@ final class LogCall {
         asked.setSince(Times.timestamp(Times.instant(seen).plusNanos(1)));
       }
     }
-    return asked.build();
+    return message.setOptions(asked);
   }
 
   /// The node's lines were lost; it is asked for them again when it returns.

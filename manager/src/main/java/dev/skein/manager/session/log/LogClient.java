@@ -4,6 +4,7 @@ import dev.skein.proto.v1.LogsResponse;
 import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
 
 /// The client of a logs call. Responses wait here until the client takes them, and their nodes are
 /// asked for no more until then, so memory holds one message per node. Thread-safe.
@@ -14,7 +15,7 @@ final class LogClient {
 
   private final ServerCallStreamObserver<LogsResponse> out;
   private final ArrayDeque<Waiting> queue = new ArrayDeque<>();
-  private boolean completing;
+  private @Nullable Status completing;
   private boolean ended;
 
   LogClient(ServerCallStreamObserver<LogsResponse> out) {
@@ -24,7 +25,7 @@ final class LogClient {
 
   /// Queues a response for [#flush]; `sent` runs once the client has taken it.
   synchronized void add(LogsResponse response, Runnable sent) {
-    if (!ended && !completing) {
+    if (!ended && completing == null) {
       queue.add(new Waiting(response, sent));
     }
   }
@@ -42,9 +43,9 @@ final class LogClient {
   }
 
   /// Ends the response stream once everything is sent.
-  void complete() {
+  void complete(Status status) {
     synchronized (this) {
-      completing = true;
+      completing = status;
     }
     flush();
   }
@@ -74,9 +75,11 @@ final class LogClient {
         }
         next = queue.poll();
         if (next == null) {
-          if (completing) {
+          if (completing != null && completing.isOk()) {
             ended = true;
             out.onCompleted();
+          } else if (completing != null) {
+            fail(completing);
           }
           return;
         }

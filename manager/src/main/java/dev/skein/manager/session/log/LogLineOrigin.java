@@ -1,5 +1,6 @@
 package dev.skein.manager.session.log;
 
+import dev.skein.model.LogSearches;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -8,16 +9,19 @@ import dev.skein.state.ClusterState;
 /// may be gone when the line is printed.
 ///
 /// @param taskName the service's name with the slot, or with the node's id for a task without a
-///     slot
+///   slot
 record LogLineOrigin(String serviceId, String taskName) {
 
   static LogLineOrigin of(ClusterState state, Task task) {
     var service = state.service(task.getServiceId());
+    var name = service == null ? "" : service.getSpec().getName();
+    return of(task.getServiceId(), name, task.getSlot(), task.getNodeId());
+  }
+
+  /// @param service the service's name, or "" if it is unknown
+  static LogLineOrigin of(String serviceId, String service, int slot, String nodeId) {
     return new LogLineOrigin(
-        task.getServiceId(),
-        (service == null ? task.getServiceId() : service.getSpec().getName())
-            + "."
-            + (task.getSlot() == 0 ? task.getNodeId() : Integer.toUnsignedString(task.getSlot())));
+        serviceId, LogSearches.taskName(service.isEmpty() ? serviceId : service, slot, nodeId));
   }
 
   /// Adds the ids and the name that only the leader knows.

@@ -10,6 +10,9 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// One node's logs for one call. Lines are taken in on the thread of the node's stream; the
@@ -24,13 +27,25 @@ final class NodeLogs {
   /// Maximum characters of a node's warning.
   private static final int WARNING_CHARS = 4_096;
 
+  /// Maximum tasks that one node's search finds: several times what a node has and keeps.
+  private static final int FOUND_MAX = 50_000;
+
+  private static final Pattern WORD = Pattern.compile("[A-Za-z0-9_.-]{0,128}");
+
   final String id;
   final LogCall call;
   final String nodeId;
+  final String nodeName;
   final LogMerge.Source lines;
 
-  /// The source of each task's lines, by task id; complete before the node is asked.
+  /// The source of each asked task's lines, by task id; complete before the node is asked.
   final Map<String, LogLineOrigin> sources = new HashMap<>();
+
+  /// The same for the other tasks that a search has found; empty if the client may not read one.
+  private final Map<String, Optional<LogLineOrigin>> found = new HashMap<>();
+
+  /// Whether the node was refused because it can't search.
+  volatile boolean tooOld;
 
   /// When the node must have begun to publish.
   final Instant deadline;
@@ -45,8 +60,25 @@ final class NodeLogs {
     this.id = id;
     this.call = call;
     this.nodeId = nodeId;
+    this.nodeName = nodeName;
     this.lines = call.merge.open(nodeName);
     this.deadline = deadline;
+  }
+
+  /// The tasks that the node was asked for, in a message.
+  String tasks() {
+    return sources.size() == 1 ? "1 task" : sources.size() + " tasks";
+  }
+
+  /// Tells the client that this node's lines are missing. That is a failure, unless the node is not
+  /// known to have any.
+  void tellMissing(String why) {
+    if (sources.isEmpty() && (!publishing || tooOld)) {
+      call.client.notice("node %s %s: any logs that it keeps are missing".formatted(nodeName, why));
+    } else {
+      var which = sources.isEmpty() ? "former tasks" : tasks();
+      call.client.warn("node %s %s: the logs of %s are missing".formatted(nodeName, why, which));
+    }
   }
 
   /// Takes no more lines, because the node may be asked for them again.
@@ -76,10 +108,14 @@ final class NodeLogs {
                   LINES_MAX,
                   MESSAGE_BYTES_MAX));
     }
+    var refusal = call.target.search() == null ? null : takeSearch(message);
+    if (refusal != null) {
+      return refusal;
+    }
     var named = new ArrayList<LogLine>(message.getLinesCount());
     for (var line : message.getLinesList()) {
-      var source = sources.get(line.getTaskId());
-      if (source == null) {
+      var source = source(line.getTaskId());
+      if (!isKnown(line.getTaskId())) {
         return Status.PERMISSION_DENIED.withDescription("not a task that was asked for");
       }
       if (!ReportSanitizer.isTime(line.getTimestamp())) {
@@ -88,19 +124,21 @@ final class NodeLogs {
       if (!line.getPartial() && !line.hasEndOffset()) {
         last = line.getTimestamp();
       }
-      named.add(source.name(line, nodeId));
+      source.ifPresent(origin -> named.add(origin.name(line, nodeId)));
     }
-    if (!message.getStartsList().stream().allMatch(it -> sources.containsKey(it.getTaskId()))) {
+    if (!message.getStartsList().stream().allMatch(it -> isKnown(it.getTaskId()))) {
       return Status.PERMISSION_DENIED.withDescription("not a task that was asked for");
     }
-    message.getStartsList().forEach(call.positions::add);
+    var starts =
+        message.getStartsList().stream().filter(it -> source(it.getTaskId()).isPresent()).toList();
+    starts.forEach(call.positions::add);
     named.forEach(call.positions::add);
-    if (!message.getWarning().isEmpty() || message.getStartsCount() > 0) {
+    if (!message.getWarning().isEmpty() || !starts.isEmpty()) {
       var told =
           LogsResponse.newBuilder()
               .setWarning(
                   new ReportSanitizer().line("warning", message.getWarning(), WARNING_CHARS))
-              .addAllStarts(message.getStartsList());
+              .addAllStarts(starts);
       // Ask for more only once this is sent, or a node could fill the memory with such messages.
       call.client.add(told.build(), named.isEmpty() ? more : () -> {});
       call.client.flush();
@@ -110,5 +148,43 @@ final class NodeLogs {
     }
     call.merge.add(lines, named, more);
     return null;
+  }
+
+  /// Notes the tasks that the node has found, or returns why its lines are refused.
+  private @Nullable Status takeSearch(PublishLogsMessage message) {
+    var first = call.heard(nodeId);
+    if (!message.getSearches() && call.needsPattern()) {
+      tooOld = true;
+      tellMissing("runs an older version, which can't search");
+      return Status.FAILED_PRECONDITION.withDescription("this node can't search logs");
+    }
+    if (!message.getSearches() && first) {
+      call.client.notice(
+          "node %s runs an older version, which keeps no logs of former tasks".formatted(nodeName));
+    }
+    for (var origin : message.getOriginsList()) {
+      var words = Stream.of(origin.getTaskId(), origin.getServiceId(), origin.getServiceName());
+      if (found.size() >= FOUND_MAX || !words.allMatch(WORD.asMatchPredicate())) {
+        return Status.INVALID_ARGUMENT.withDescription("too many tasks, or an invalid name");
+      }
+      var source =
+          LogLineOrigin.of(
+              origin.getServiceId(), origin.getServiceName(), origin.getSlot(), nodeId);
+      var admitted = call.target.admit(origin);
+      found.put(origin.getTaskId(), admitted ? Optional.of(source) : Optional.empty());
+      if (admitted) {
+        call.found();
+      }
+    }
+    return null;
+  }
+
+  private boolean isKnown(String taskId) {
+    return sources.containsKey(taskId) || found.containsKey(taskId);
+  }
+
+  private Optional<LogLineOrigin> source(String taskId) {
+    return Optional.ofNullable(sources.get(taskId))
+        .or(() -> found.getOrDefault(taskId, Optional.empty()));
   }
 }

@@ -13,6 +13,7 @@ import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.LogSettings;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.ProxyOutage;
@@ -21,6 +22,8 @@ import dev.skein.worker.agent.AgentConfig;
 import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.agent.ImageQueries;
+import dev.skein.worker.agent.log.LogStore;
+import dev.skein.worker.agent.log.forward.LogForwarder;
 import dev.skein.worker.agent.mesh.MeshDriver;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.session.ManagerConnector;
@@ -79,6 +82,7 @@ public final class WorkerNode implements AutoCloseable {
 
   private static final Duration TAKEOVER_PATIENCE = Duration.ofMinutes(1);
   static final String JOURNAL = "journal";
+  static final String KEPT_LOGS = "logs";
 
   private static final Duration DISK_CHECK_PERIOD = Duration.ofSeconds(30);
 
@@ -96,6 +100,8 @@ public final class WorkerNode implements AutoCloseable {
   private final NodeVolumes volumes;
   private final QemuMigrator migrator;
   private final DockerEngineServices engine;
+  private final LogStore logs;
+  private final LogForwarder forwarder;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
   private final Thread takeover;
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
@@ -173,6 +179,10 @@ public final class WorkerNode implements AutoCloseable {
             new ContainerNetworks(networks, this::describeAnew),
             config.dockerSocket(),
             config.clock());
+    logs =
+        new LogStore(
+            config.directory().resolve(KEPT_LOGS), this::tasks, runtimes.all(), config.clock());
+    forwarder = new LogForwarder(logs, config.hostname(), config.nodeId(), config.nanoTime());
     takeover =
         Thread.ofPlatform()
             .name("worker-takeover")
@@ -193,7 +203,7 @@ public final class WorkerNode implements AutoCloseable {
     imageCollector =
         Thread.ofVirtual()
             .name("image-collector")
-            .unstarted(() -> repeat(DISK_CHECK_PERIOD, this::tendImages));
+            .unstarted(() -> repeat(DISK_CHECK_PERIOD, this::tendDisk));
     var services = new ArrayList<>(engine.services());
     services.add(new JoinedNetworksService(networks));
     services.add(new VolumeService(runtimes.volumes(), volumes::users));
@@ -202,7 +212,8 @@ public final class WorkerNode implements AutoCloseable {
     local = new InProcessGrpcServer(services);
   }
 
-  private void tendImages() {
+  private void tendDisk() {
+    logs.prune();
     transfers.tend();
     images.relieveDisk();
   }
@@ -258,6 +269,7 @@ public final class WorkerNode implements AutoCloseable {
       volumes.attach(made, this::describeAnew);
       made.hooks().onMessage(this::received);
       made.hooks().confirmRoutingAfter(() -> driver.settled().thenCompose(_ -> routing.served()));
+      made.hooks().keepLogsIn(logs, this::configureLogs);
       made.start();
     } catch (IOException e) {
       agent.completeExceptionally(e);
@@ -267,6 +279,11 @@ public final class WorkerNode implements AutoCloseable {
       agent.completeExceptionally(e);
       throw e;
     }
+  }
+
+  private void configureLogs(LogSettings settings) {
+    logs.configure(settings);
+    forwarder.configure(settings);
   }
 
   private void received(DispatcherMessage message) {
@@ -347,7 +364,8 @@ public final class WorkerNode implements AutoCloseable {
         // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
         noteUnserved();
         var sample = sampler.sample(tasks(), this::usage, mesh.stats(), mesh.httpStats());
-        tell(present -> present.measured(sample));
+        var report = sample.toBuilder().setLogForwardingError(forwarder.error()).build();
+        tell(present -> present.measured(report));
       }
     }
   }
@@ -523,6 +541,7 @@ public final class WorkerNode implements AutoCloseable {
       present.close();
     }
     prober.close();
+    forwarder.close();
     routing.close();
     if (leaving) {
       mesh.leave();

@@ -18,6 +18,7 @@ import dev.skein.manager.service.admission.ExtensionFields;
 import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.LogSettingRules;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.ContainerSpec;
@@ -143,6 +144,8 @@ record ClusterAdmission(SecureRandom random) {
     Rejection.validate(
         "TaskDefaults",
         () -> ContainerSettingRules.check(ContainerSpec.getDefaultInstance(), logDriver));
+    DurationRules.check("time to keep logs", spec.getLogs().getKeepFor());
+    Rejection.validate("Logs", () -> LogSettingRules.check(spec.getLogs()));
     var ca = spec.getCaConfig();
     DurationRules.checkAtLeast(
         "certificate expiry",

@@ -120,7 +120,8 @@ public final class Agent implements AutoCloseable {
             migrations,
             TaskEffectExecutor.Timeouts.DEFAULT,
             (id, event) -> post(new AgentEvent.OfTask(id, event)));
-    logs = new LogPublisher(tasks::get, runner::runtimeOf, blocking);
+    runner.beforeRemoval(task -> hooks.removal.accept(task));
+    logs = new LogPublisher(tasks::get, runner::runtimeOf, () -> hooks.storedLogs.get(), blocking);
     var memory = journal.read();
     link =
         new SessionKeeper(
@@ -146,6 +147,9 @@ public final class Agent implements AutoCloseable {
         () -> {
           perform(effects);
           runner.watchAdopted();
+          if (memory.managers().getAddrsCount() > 0) {
+            hooks.logSettings.accept(memory.managers().getLogs());
+          }
           recovered.complete(null);
         });
   }
@@ -378,6 +382,7 @@ public final class Agent implements AutoCloseable {
         case AgentEffect.ManagersChanged(var managers) -> {
           link.managersChanged(managers.getAddrsList());
           journal.saveManagers(managers);
+          hooks.logSettings.accept(managers.getLogs());
           listener.managersChanged(managers);
         }
         case AgentEffect.UpgradeOrdered(var order) -> listener.upgradeOrdered(order);

@@ -2,8 +2,13 @@ package dev.skein.worker.agent;
 
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.LogSettings;
 import dev.skein.proto.v1.Node;
+import dev.skein.worker.agent.log.LogStore;
+import dev.skein.worker.agent.log.StoredLog;
+import dev.skein.worker.agent.task.WorkerTask;
 import io.grpc.Channel;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -17,6 +22,18 @@ public final class AgentHooks {
   BiConsumer<String, HealthState> health = (_, _) -> {};
   Consumer<DispatcherMessage> message = _ -> {};
   Supplier<CompletableFuture<Void>> routingServed = () -> CompletableFuture.completedFuture(null);
+  Supplier<List<StoredLog>> storedLogs = List::of;
+  Consumer<WorkerTask> removal = _ -> {};
+  Consumer<LogSettings> logSettings = _ -> {};
+
+  /// Sets the store that keeps the logs of removed tasks; it is used on threads that may block.
+  ///
+  /// @param settings gets the cluster's settings: first those of the journal, then each change
+  public void keepLogsIn(LogStore store, Consumer<LogSettings> settings) {
+    storedLogs = store::all;
+    removal = store::keep;
+    logSettings = settings;
+  }
 
   /// Sets the handler for the leader's requests to run a command.
   public void onExec(BiConsumer<String, Channel> handler) {

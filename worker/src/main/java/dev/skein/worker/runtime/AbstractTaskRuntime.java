@@ -6,6 +6,7 @@ import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.NoSuchFileException;
@@ -180,6 +181,12 @@ public abstract class AbstractTaskRuntime<T extends StartedTask> implements Task
   @Override
   public LogReader logs(String taskId, LogOptions options) throws IOException {
     return find(taskId).log().read(options);
+  }
+
+  @Override
+  public @Nullable TaskLog log(String taskId) {
+    var task = tasks.get(taskId);
+    return task == null ? null : task.log();
   }
 
   @Override

@@ -7,6 +7,7 @@ import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
@@ -117,6 +118,11 @@ public interface TaskRuntime extends AutoCloseable {
 
   /// Reads the task's output. Throws [NoSuchFileException] for an unknown task.
   LogReader logs(String taskId, LogOptions options) throws IOException;
+
+  /// The log of a task that this runtime [#has], and otherwise null.
+  default @Nullable TaskLog log(String taskId) {
+    return null;
+  }
 
   /// What the user should know about tasks although they did not fail for it, by task id. Each
   /// warning says what to do.

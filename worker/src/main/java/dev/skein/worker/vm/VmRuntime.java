@@ -24,6 +24,7 @@ import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.VmImages;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.log.TaskLog;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
 import dev.skein.worker.vm.guest.CloudInitDisk;
@@ -295,8 +296,8 @@ public final class VmRuntime implements TaskRuntime {
     return vms.values().stream().filter(vm -> !has(vm.id())).toList();
   }
 
-  /// Makes a task of a received VM, whose volumes are in their places now. It stays held.
-  /// Can be repeated.
+  /// Makes a task of a received VM, whose volumes are in their places now. It stays held. Can be
+  /// repeated.
   public RunningTask admit(String taskId) throws IOException, RuntimeRejection {
     var vm = vm(taskId);
     var options = vm.spec().container();
@@ -429,6 +430,12 @@ public final class VmRuntime implements TaskRuntime {
   @Override
   public LogReader logs(String taskId, LogOptions options) throws IOException {
     return supervisorOf(taskId).logs(taskId, options);
+  }
+
+  @Override
+  public @Nullable TaskLog log(String taskId) {
+    var present = supervisor;
+    return present == null ? null : present.log(taskId);
   }
 
   @Override

@@ -37,7 +37,7 @@ public final class ClusterRoutingFlags {
             "acme-ca-root",
             "file",
             "Root certificate of a private CA's directory (PEM); '' for the system's",
-            ClusterRoutingFlags::read),
+            ClusterRoutingFlags::readRoots),
         Flag.bool("acme-agree-terms", "Agree to the CA's terms; until then nothing contacts it"),
         Flag.uint("api-port", "The managers' TLS port for tokens and the dashboard; 0 for none"),
         Flag.list("api-name", "name", "Further names or addresses of that port; '' for none"),
@@ -48,7 +48,8 @@ public final class ClusterRoutingFlags {
             text -> text.isBlank() ? "" : RouteCheck.host(text.strip())));
   }
 
-  private static String read(String file) {
+  /// Reads a file of root certificates; "" for no file.
+  public static String readRoots(String file) {
     try {
       String text = file.isEmpty() ? "" : TextFile.read(Path.of(file));
       if (!file.isEmpty() && !text.contains("-----BEGIN CERTIFICATE-----")) {

@@ -32,6 +32,10 @@ public final class ServiceLogsCommand {
       List.of(
           Flag.bool("follow", 'f', "Follow the output"),
           Flag.string("since", "string", "Show lines since then, for example 42m"),
+          Flag.string("until", "string", "Show lines until then"),
+          Flag.string("grep", "pattern", "Show only lines that match this regular expression"),
+          Flag.bool("ignore-case", 'i', "Let --grep ignore the case of letters"),
+          Flag.bool("all", 'a', "Also show tasks that are gone, as --since, --until and --grep do"),
           Flag.string("tail", 'n', "string", "Lines from the end of each log").byDefault("all"),
           Flag.bool("timestamps", 't', "Print when each line was written"),
           Flag.bool("details", "Print the details that the log driver adds"),
@@ -51,21 +55,26 @@ public final class ServiceLogsCommand {
         .flags(FLAGS)
         .naming(Naming.SERVICES)
         .examples(
-            "skein service logs --follow --tail 20 web", "skein service logs --since 5m -t web")
+            "skein service logs --follow --tail 20 web",
+            "skein service logs --since 5m -t web",
+            "skein service logs --since 12h -i --grep 'error|panic' web")
         .does(ServiceLogsCommand::run);
   }
 
   private static int run(CommandContext context, Arguments arguments) throws IOException {
     String reference = arguments.argument(0);
-    requireValidTail(arguments);
-    String path;
-    try (EngineClient client = context.client()) {
-      path = path(client, reference);
-    }
-    return print(context, arguments, List.of(path));
+    return new LogSearchRequest("", List.of(reference))
+        .print(
+            context,
+            arguments,
+            () -> {
+              try (EngineClient client = context.client()) {
+                return List.of(path(client, reference));
+              }
+            });
   }
 
-  private static void requireValidTail(Arguments arguments) {
+  static void requireValidTail(Arguments arguments) {
     String tail = arguments.text("tail");
     if (tail != null && !tail.equals("all")) {
       try {
@@ -78,9 +87,8 @@ public final class ServiceLogsCommand {
 
   /// Prints the logs of the services or tasks at these paths of the API: in turn, or all at once
   /// when it follows them.
-  public static int print(CommandContext context, Arguments arguments, List<String> paths)
+  static int print(CommandContext context, Arguments arguments, List<String> paths)
       throws IOException {
-    requireValidTail(arguments);
     try (EngineClient names = context.client()) {
       Writer writer = new Writer(context, arguments, names);
       if (paths.size() > 1 && arguments.is("follow")) {
@@ -92,6 +100,14 @@ public final class ServiceLogsCommand {
       }
     }
     return ExitCode.SUCCESS;
+  }
+
+  /// Prints the answer to one request for logs.
+  static void print(CommandContext context, Arguments arguments, RequestTarget query)
+      throws IOException {
+    try (EngineClient names = context.client()) {
+      copy(context.client(), query, new Writer(context, arguments, names)::write);
+    }
   }
 
   /// Takes a frame, and tells whether to go on.
@@ -167,7 +183,7 @@ public final class ServiceLogsCommand {
     throw new FailureException("no such task or service: " + reference);
   }
 
-  private static RequestTarget query(CommandContext context, Arguments arguments, String path) {
+  static RequestTarget query(CommandContext context, Arguments arguments, String path) {
     RequestTarget query = RequestTarget.of(path).path("/logs").with("stdout", 1).with("stderr", 1);
     query.withSwitch("follow", arguments.is("follow"));
     ListingFlags.time(context, arguments, "since", query);

@@ -1,6 +1,7 @@
 package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.command.service.LogSearchRequest;
 import dev.skein.cli.command.service.ServiceLogsCommand;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -9,6 +10,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 
@@ -28,6 +30,15 @@ final class StackLogsCommand {
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var stack = StackLookup.name(context, arguments);
+    var chosen = new ArrayList<>(arguments.texts("service"));
+    arguments.positional().stream().skip(1).forEach(chosen::add);
+    return new LogSearchRequest(stack, chosen)
+        .print(context, arguments, () -> paths(client, arguments, stack, chosen));
+  }
+
+  private static List<String> paths(
+      EngineClient client, Arguments arguments, String stack, List<String> chosen)
+      throws IOException {
     if (arguments.positional().size() == 1 && StackLookup.services(client, stack).isEmpty()) {
       // Compose's users write `logs web`.
       throw new FailureException(
@@ -35,13 +46,10 @@ final class StackLogsCommand {
               .formatted(stack));
     }
     var ids = StackLookup.requireServices(client, stack);
-    var chosen = new ArrayList<>(arguments.texts("service"));
-    arguments.positional().stream().skip(1).forEach(chosen::add);
     var names = new TreeSet<>(chosen.isEmpty() ? ids.keySet() : Set.of());
     for (var given : chosen) {
       names.add(StackLookup.service(stack, given, ids.keySet()));
     }
-    return ServiceLogsCommand.print(
-        context, arguments, names.stream().map(name -> "/services/" + ids.get(name)).toList());
+    return names.stream().map(name -> "/services/" + ids.get(name)).toList();
   }
 }

@@ -182,6 +182,7 @@ public final class SwarmCommands {
     arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
     arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
     ClusterBackupFlags.apply(spec, arguments);
+    ClusterLogFlags.apply(spec, arguments);
     ClusterRoutingFlags.apply(spec, arguments);
   }
 
@@ -311,7 +312,7 @@ public final class SwarmCommands {
   }
 
   static Leaf leave() {
-    return Leaf.of("[OPTIONS]", "Leave the swarm.")
+    return Leaf.of("[OPTIONS]", "Leave the swarm, which deletes this node's tasks and their logs.")
         .flags(
             Flag.bool("force", 'f', "Leave even as a manager, and even if this costs the quorum"))
         .examples("skein swarm leave", "skein swarm leave --force")
@@ -358,11 +359,13 @@ public final class SwarmCommands {
             Flag.string("name", "string", "The swarm's name in notifications"),
             SwarmUnlockCommands.AUTOLOCK)
         .flags(ClusterBackupFlags.all())
+        .flags(ClusterLogFlags.all())
         .flags(ClusterRoutingFlags.all())
         .examples(
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
             "skein swarm update --auto-rebalance",
+            "skein swarm update --log-keep-for 30d --log-forward tls://logs.example.com:6514",
             "skein swarm update --acme-agree-terms --acme-email admin@example.com",
             "skein swarm update --backup-schedule @daily --backup-dir /backups --backup-secret"
                 + " pass")

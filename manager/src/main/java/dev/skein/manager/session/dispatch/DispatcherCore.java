@@ -19,6 +19,7 @@ import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.state.ClusterState;
@@ -233,6 +234,8 @@ public final class DispatcherCore {
             taskChanged(task, now);
           } else if (node != null) {
             nodeChanged(node, now);
+          } else if (change.of(Kinds.SERVICE) instanceof ObjectChange<Service> service) {
+            sessions.serviceChanged(service, state);
           } else if (change.is(Kinds.CLUSTER)) {
             clusterChanged();
             sessions.all().forEach(this::followRouteNodes);
@@ -393,6 +396,9 @@ public final class DispatcherCore {
       list.setTrustRoot(RootCertificates.trusted(cluster))
           .setRestoreIndex(cluster.getRestoration().getIndex())
           .setUnlockKeyDigest(UnlockKey.digest(UnlockKey.of(cluster.getUnlockKey())));
+      if (cluster.getSpec().hasLogs()) {
+        list.setLogs(cluster.getSpec().getLogs());
+      }
     }
     state.nodes().values().stream()
         .filter(node -> !node.getManagerStatus().getAddr().isEmpty())

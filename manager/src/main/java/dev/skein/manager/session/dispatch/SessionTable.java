@@ -3,15 +3,18 @@ package dev.skein.manager.session.dispatch;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.SecretDelivery;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshUpdate;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TasksDrained;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -80,6 +83,22 @@ final class SessionTable implements FeedOutput {
     } else if (change.isRemove()) {
       session.remove(change.id());
       touched.add(session);
+    }
+  }
+
+  /// Tells the nodes when a service has moved to another stack, whose users may then read its logs.
+  void serviceChanged(ObjectChange<Service> change, ClusterState state) {
+    var before = change.before();
+    var stack = Stacks.owner(Kinds.SERVICE, change.object());
+    if (before == null || Stacks.owner(Kinds.SERVICE, before).equals(stack)) {
+      return;
+    }
+    for (var task : state.tasksOfService(change.id())) {
+      var session = byNode.get(task.getNodeId());
+      if (session != null && AssignmentBuilder.isAssigned(task)) {
+        session.update(AssignmentBuilder.brief(state, task).build());
+        touched.add(session);
+      }
     }
   }
 

@@ -26,6 +26,8 @@ record UsageSanitizer(ReportSanitizer intake) {
     if (told.hasNode()) {
       taken.setNode(usage(told.getNode()));
     }
+    taken.setLogForwardingError(
+        intake.line("forwarding error", told.getLogForwardingError(), ReportSanitizer.TEXT_CHARS));
     var tasks = new HashSet<String>();
     for (var task : told.getTasksList()) {
       // A task may just have been removed; that is not worth a remark.

@@ -2,6 +2,7 @@ package dev.skein.manager.session.feed;
 
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.service.state.TemplateExpander;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.RuntimeKind;
@@ -14,6 +15,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
 import dev.skein.state.SpecRevisions;
 import java.util.ArrayList;
@@ -45,12 +47,12 @@ public final class AssignmentBuilder {
     var orphaned =
         before.getStatus().getState() != after.getStatus().getState()
             && after.getStatus().getState() == TaskState.TASK_STATE_ORPHANED;
-    return desiredMoved || orphaned ? withReplica(state, after).build() : null;
+    return desiredMoved || orphaned ? brief(state, after).build() : null;
   }
 
   /// Returns the task with everything its node needs to run it. Ended tasks carry no spec.
   public static AssignedTask full(ClusterState state, Task task) {
-    var assigned = withReplica(state, task);
+    var assigned = brief(state, task);
     var service = state.service(task.getServiceId());
     if (service == null || TaskStates.isTerminal(task.getStatus().getState())) {
       return assigned.build();
@@ -73,10 +75,14 @@ public final class AssignmentBuilder {
     return assigned.addAllPorts(ports(state, task)).build();
   }
 
-  /// A stack may become a project while its task runs, so every update names the replica.
-  private static AssignedTask.Builder withReplica(ClusterState state, Task task) {
+  /// Returns the task without its spec. A stack may become a project while its task runs, and a
+  /// service may change its stack, so every update names the replica and the stack.
+  public static AssignedTask.Builder brief(ClusterState state, Task task) {
     var assigned = AssignedTask.newBuilder().setTask(task);
     var service = state.service(task.getServiceId());
+    if (service != null) {
+      assigned.setStack(Stacks.owner(Kinds.SERVICE, service));
+    }
     return service != null && VolumeLocator.handsOn(state, service)
         ? assigned.setReplica(service.getSpec().getName() + "." + task.getSlot())
         : assigned;

@@ -70,6 +70,7 @@ public final class TaskEffectExecutor {
   private final List<RunningTask> found = new ArrayList<>();
   private final Map<String, Ready> ready = new ConcurrentHashMap<>();
   private final Map<String, Future<TaskRuntime.Fetched>> fetches = new ConcurrentHashMap<>();
+  private volatile Consumer<WorkerTask> beforeRemoval = _ -> {};
   private volatile boolean closed;
 
   /// How long one task may keep others waiting.
@@ -117,6 +118,11 @@ public final class TaskEffectExecutor {
     starts = new OperationLimiter(timeouts.operation);
     removals = new OperationLimiter(timeouts.operation);
     this.events = events;
+  }
+
+  /// Sets what happens to a task just before its files are removed; it may block.
+  public void beforeRemoval(Consumer<WorkerTask> step) {
+    beforeRemoval = step;
   }
 
   /// Does one thing for a task.
@@ -353,6 +359,7 @@ public final class TaskEffectExecutor {
     try {
       var runtime = runtimeOf(task);
       if (runtime != null) {
+        beforeRemoval.accept(task);
         runtime.remove(task.id());
       }
       detach(task.id());

@@ -3,6 +3,7 @@ package dev.skein.worker.agent.log;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogOrigin;
 import dev.skein.proto.v1.LogPosition;
 import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.PublishLogsMessage;
@@ -10,6 +11,7 @@ import dev.skein.proto.v1.PublishLogsResponse;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.log.LineFilter;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import dev.skein.worker.runtime.log.LogStream;
@@ -18,10 +20,15 @@ import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -31,6 +38,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// One log subscription: readers queue lines, and one sender batches them as fast as the manager
@@ -47,7 +55,16 @@ final class LogPublication {
 
   private static final long LOOK_AGAIN_MS = 50;
 
+  /// A search that goes on without a match sends an empty message this often.
+  private static final long PROGRESS_SECONDS = 1;
+
+  /// Stands for [#merge] among the ids of the tasks that have not ended.
+  private static final String MERGE = "";
+
   private final LogSubscription subscription;
+  private final LogOptions options;
+  private final Map<String, Map<LogStream, Long>> offsets = new HashMap<>();
+  private final Supplier<List<StoredLog>> stored;
   private final String nodeId;
   private final Channel channel;
   private final Function<String, @Nullable WorkerTask> tasks;
@@ -56,8 +73,10 @@ final class LogPublication {
   private final ArrayBlockingQueue<Piece> queue = new ArrayBlockingQueue<>(QUEUE_MAX);
   private final Map<String, LogReader> readers = new ConcurrentHashMap<>();
   private final Object ready = new Object();
+
   /// Held for each line, so that its parts stay together.
   private final ReentrantLock line = new ReentrantLock(true);
+
   private volatile boolean cancelled;
   private volatile @Nullable ClientCallStreamObserver<PublishLogsMessage> out;
 
@@ -66,6 +85,8 @@ final class LogPublication {
     record Line(LogLine line) implements Piece {}
 
     record Start(LogPosition position) implements Piece {}
+
+    record Origin(LogOrigin origin) implements Piece {}
 
     record Warning(String text) implements Piece {}
 
@@ -78,8 +99,20 @@ final class LogPublication {
       Channel channel,
       Function<String, @Nullable WorkerTask> tasks,
       Function<WorkerTask, @Nullable TaskRuntime> runtimes,
+      Supplier<List<StoredLog>> stored,
       Runnable done) {
     this.subscription = subscription;
+    options = LogOptions.of(subscription.getOptions());
+    for (var position : subscription.getOptions().getPositionsList()) {
+      for (var stream : LogStream.values()) {
+        if (position.getStream() == stream.proto()) {
+          offsets
+              .computeIfAbsent(position.getTaskId(), _ -> new EnumMap<>(LogStream.class))
+              .put(stream, position.getOffset());
+        }
+      }
+    }
+    this.stored = stored;
     this.nodeId = nodeId;
     this.channel = channel;
     this.tasks = tasks;
@@ -90,13 +123,7 @@ final class LogPublication {
   /// Opens the stream and starts reading.
   void start(ExecutorService blocking) {
     open();
-    if (subscription.getOptions().getFollow()) {
-      for (var taskId : subscription.getTaskIdsList()) {
-        blocking.execute(() -> follow(taskId));
-      }
-    } else {
-      blocking.execute(this::merge);
-    }
+    blocking.execute(() -> merge(blocking));
     blocking.execute(this::send);
   }
 
@@ -122,6 +149,9 @@ final class LogPublication {
   /// Stops reading and sending.
   void cancel() {
     cancelled = true;
+    if (options.filter() instanceof LineFilter filter) {
+      filter.cancel();
+    }
     readers.values().forEach(LogPublication::close);
     synchronized (ready) {
       var stream = out;
@@ -133,16 +163,20 @@ final class LogPublication {
     done.run();
   }
 
-  private static void close(LogReader reader) {
+  private static void close(@Nullable LogReader reader) {
     try {
-      reader.close();
+      if (reader != null) {
+        reader.close();
+      }
     } catch (IOException ignored) {
       // The reader has nothing to flush.
     }
   }
 
   private PublishLogsMessage.Builder message() {
-    return PublishLogsMessage.newBuilder().setSubscriptionId(subscription.getSubscriptionId());
+    return PublishLogsMessage.newBuilder()
+        .setSubscriptionId(subscription.getSubscriptionId())
+        .setSearches(true);
   }
 
   private void open() {
@@ -206,39 +240,86 @@ final class LogPublication {
     end(taskId);
   }
 
-  /// Sends the lines of all tasks in order of time.
-  private void merge() {
+  /// Sends the lines of the logs that are not followed in order of time, and then starts to follow
+  /// the others.
+  private void merge(ExecutorService blocking) {
     var logs = new PriorityQueue<>(Comparator.comparing(TaskLogCursor::at));
-    for (var taskId : subscription.getTaskIdsList()) {
-      read(taskId, () -> addIfMore(logs, open(taskId)));
+    var asked = new LinkedHashSet<>(subscription.getTaskIdsList());
+    if (subscription.hasSearch()) {
+      search(logs, asked);
     }
-    for (var log = logs.poll(); log != null && !cancelled; log = logs.poll()) {
+    if (!options.follow()) {
+      for (var taskId : asked) {
+        read(taskId, () -> Optional.ofNullable(open(taskId)).ifPresent(logs::add));
+      }
+      asked.clear();
+    }
+    for (var log = logs.poll(); log != null; log = logs.poll()) {
       var next = log;
-      read(
-          next.taskId(),
-          () -> {
-            next.pass(part -> put(new Piece.Line(part)));
-            addIfMore(logs, next);
-          });
+      read(next.taskId(), () -> passLine(next, logs));
     }
-    subscription.getTaskIdsList().forEach(this::end);
+    for (var taskId : subscription.getTaskIdsList()) {
+      if (asked.contains(taskId) && !cancelled) {
+        blocking.execute(() -> follow(taskId));
+      } else {
+        end(taskId);
+      }
+    }
+    end(MERGE);
   }
 
-  private void addIfMore(PriorityQueue<TaskLogCursor> logs, @Nullable TaskLogCursor log)
-      throws IOException, InterruptedException {
-    if (log == null) {
-      return;
+  /// Adds the logs that a search finds, and takes their tasks from those that are left to read.
+  private void search(PriorityQueue<TaskLogCursor> logs, Set<String> asked) {
+    var selection = new LogSelection(subscription, nodeId);
+    var included = stored.get().stream().filter(selection::includes).toList();
+    // A machine that has migrated back is followed, although it has a kept log too.
+    included.stream()
+        .map(log -> log.origin().getTaskId())
+        .filter(id -> !options.follow() || !isHere(id))
+        .forEach(asked::remove);
+    for (var log : included.reversed()) {
+      var origin = log.origin();
+      read(
+          origin.getTaskId(),
+          () -> {
+            var cursor = cancelled ? null : selection.cursor(log, options(origin.getTaskId()));
+            if (selection.isFirstOfService(origin) || cursor != null) {
+              put(new Piece.Origin(origin));
+            }
+            if (cursor != null) {
+              logs.add(cursor);
+            }
+            if (cursor != null && options.follow()) {
+              cursor.starts().forEach(start -> put(new Piece.Start(start)));
+            }
+          });
     }
-    if (log.advance()) {
-      logs.add(log);
-    } else {
-      close(log.reader());
+  }
+
+  private boolean isHere(String taskId) {
+    var task = tasks.apply(taskId);
+    return task != null && !TaskStates.isTerminal(task.state());
+  }
+
+  /// Sends a log's next line, and then puts the log back or closes it.
+  private void passLine(TaskLogCursor log, PriorityQueue<TaskLogCursor> logs)
+      throws IOException, InterruptedException {
+    var more = false;
+    try {
+      log.pass(part -> put(new Piece.Line(part)));
+      more = !cancelled && log.advance() && logs.add(log);
+    } finally {
+      if (!more) {
+        close(log.reader());
+      }
     }
   }
 
   private void read(String taskId, Reading reading) {
     try {
       reading.run();
+    } catch (NoSuchFileException e) {
+      // The log has just expired.
     } catch (IOException e) {
       put(
           new Piece.Warning(
@@ -254,14 +335,11 @@ final class LogPublication {
       return null;
     }
     readers.put(taskId, reader);
-    return new TaskLogCursor(taskId, nodeId, reader);
+    return new TaskLogCursor(taskId, nodeId, () -> reader, reader.starts(), Instant.EPOCH);
   }
 
   private void end(String taskId) {
-    var reader = readers.remove(taskId);
-    if (reader != null) {
-      close(reader);
-    }
+    close(readers.remove(taskId));
     put(new Piece.End(taskId));
   }
 
@@ -294,15 +372,7 @@ final class LogPublication {
   }
 
   private LogOptions options(String taskId) {
-    var offsets = new EnumMap<LogStream, Long>(LogStream.class);
-    for (var position : subscription.getOptions().getPositionsList()) {
-      for (var stream : LogStream.values()) {
-        if (position.getTaskId().equals(taskId) && position.getStream() == stream.proto()) {
-          offsets.put(stream, position.getOffset());
-        }
-      }
-    }
-    return LogOptions.of(subscription.getOptions()).from(offsets);
+    return options.from(offsets.getOrDefault(taskId, Map.of()));
   }
 
   private void put(Piece piece) {
@@ -319,6 +389,7 @@ final class LogPublication {
 
   private void send() {
     var open = new HashSet<>(subscription.getTaskIdsList());
+    open.add(MERGE);
     var stream = out;
     if (stream == null) {
       return;
@@ -348,12 +419,14 @@ final class LogPublication {
     }
   }
 
-  /// Waits for the first piece, and adds the others in the queue.
+  /// Waits for the first piece, and adds the others in the queue. Returns an empty message if a
+  /// search has made progress without one: the leader gives up on a silent node.
   private PublishLogsMessage.Builder gather(Set<String> open) throws InterruptedException {
     var message = message();
     Piece first = null;
-    while (first == null && !cancelled) {
-      first = queue.poll(1, TimeUnit.SECONDS);
+    var progress = progress();
+    while (first == null && !cancelled && progress() == progress) {
+      first = queue.poll(PROGRESS_SECONDS, TimeUnit.SECONDS);
     }
     var bytes = 0;
     var taken = 0;
@@ -364,16 +437,25 @@ final class LogPublication {
           message.addLines(line);
         }
         case Piece.Start(var position) -> message.addStarts(position);
+        case Piece.Origin(var origin) -> message.addOrigins(origin);
         case Piece.Warning(var text) ->
             message.setWarning(
                 message.getWarning().isEmpty() ? text : message.getWarning() + "; " + text);
         case Piece.End(var taskId) -> {
           open.remove(taskId);
-          message.addEndedTaskIds(taskId);
+          if (!taskId.equals(MERGE)) {
+            message.addEndedTaskIds(taskId);
+          }
         }
       }
     }
     return message;
+  }
+
+  private long progress() {
+    return options.filter() instanceof LineFilter filter && !options.follow()
+        ? filter.examined()
+        : 0;
   }
 
   private @Nullable Piece next(int taken, int bytes) {

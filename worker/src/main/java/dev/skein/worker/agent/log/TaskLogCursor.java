@@ -4,9 +4,11 @@ import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogPosition;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.log.LogStream;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -15,17 +17,32 @@ final class TaskLogCursor {
 
   private final String taskId;
   private final String nodeId;
-  private final LogReader reader;
+  private final Opener opener;
+  private final Map<LogStream, Long> starts;
+  private @Nullable LogReader reader;
   private @Nullable LogEntry head;
-  private Instant at = Instant.EPOCH;
+  private Instant at;
 
-  TaskLogCursor(String taskId, String nodeId, LogReader reader) {
-    this.taskId = taskId;
-    this.nodeId = nodeId;
-    this.reader = reader;
+  /// Opens a log.
+  @FunctionalInterface
+  interface Opener {
+    LogReader open() throws IOException;
   }
 
-  LogReader reader() {
+  /// @param opener called by the first [#advance]
+  /// @param starts where the reading of each stream begins, if that is known
+  /// @param begin no line is earlier
+  TaskLogCursor(
+      String taskId, String nodeId, Opener opener, Map<LogStream, Long> starts, Instant begin) {
+    this.taskId = taskId;
+    this.nodeId = nodeId;
+    this.opener = opener;
+    this.starts = starts;
+    at = begin;
+  }
+
+  /// Null until the log is opened.
+  @Nullable LogReader reader() {
     return reader;
   }
 
@@ -36,18 +53,21 @@ final class TaskLogCursor {
   /// Where the reading of each stream began.
   List<LogPosition> starts() {
     var task = LogPosition.newBuilder().setTaskId(taskId);
-    return reader.starts().entrySet().stream()
+    return starts.entrySet().stream()
         .map(start -> task.setStream(start.getKey().proto()).setOffset(start.getValue()).build())
         .toList();
   }
 
-  /// When the next line was written.
+  /// When the next line was written; before the first [#advance], no later than that.
   Instant at() {
     return at;
   }
 
   /// Waits for the next line; false at the end of the log.
   boolean advance() throws IOException, InterruptedException {
+    if (reader == null) {
+      reader = opener.open();
+    }
     var next = reader.next();
     head = next;
     if (next != null) {

@@ -189,6 +189,9 @@ public final class TaskStateMachine {
     if (!newer.getReplica().isEmpty()) {
       merged.setReplica(newer.getReplica());
     }
+    if (newer.hasStack()) {
+      merged.setStack(newer.getStack());
+    }
     if (newer.hasSpec()) {
       merged
           .setSpec(newer.getSpec())

@@ -5,8 +5,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
@@ -21,6 +19,7 @@ final class LogCursor implements AutoCloseable {
   static final long HELD_BYTES_MAX = 256L << 20;
   static final String GAP =
       "skein: lines are missing here: the log dropped them before they were read";
+  static final ByteString GAP_LINE = ByteString.copyFromUtf8(GAP);
 
   private static final int BUFFER_BYTES = 64 * 1024;
 
@@ -167,7 +166,7 @@ final class LogCursor implements AutoCloseable {
     if (lost) {
       lost = false;
       var at = arrivals.at(Math.min(position + 1, end));
-      return new LogEntry(stream, at, ByteString.copyFromUtf8(GAP), false, position);
+      return new LogEntry(stream, at, GAP_LINE, false, position);
     }
     if (lineEnd < 0 && !findLineEnd(limit, ended)) {
       return null;
@@ -272,8 +271,8 @@ final class LogCursor implements AutoCloseable {
     if (closed) {
       throw new ClosedChannelException();
     }
-    if (channel == null && Files.isRegularFile(log.file())) {
-      channel = FileChannel.open(log.file(), StandardOpenOption.READ);
+    if (channel == null) {
+      channel = log.openToRead();
     }
     return channel != null;
   }
@@ -298,15 +297,16 @@ final class LogCursor implements AutoCloseable {
   }
 
   /// Moves to the start of the last `lines` lines before `limit`.
-  void seekToTail(int lines, long limit) throws IOException {
+  void seekToTail(long lines, long limit) throws IOException {
     var head = position;
     seek(limit);
-    if (lines == 0 || !Files.isRegularFile(log.file())) {
+    var file = lines == 0 ? null : log.openToRead();
+    if (file == null) {
       return;
     }
-    try (var file = FileChannel.open(log.file(), StandardOpenOption.READ)) {
+    try (file) {
       var block = ByteBuffer.allocate(BUFFER_BYTES);
-      var found = 0;
+      var found = 0L;
       for (var to = limit; to > head; ) {
         var from = Math.max(head, to - BUFFER_BYTES);
         block.clear().limit((int) (to - from));

@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
 /// @param streams the streams to read
 /// @param offsets where an earlier reader has stopped; replaces the tail
 /// @param unfinishedLines whether a follower gets a line without its end after a short wait
+/// @param filter selects the lines of a search, or null. With it, the tail counts only lines that
+///   match and lie between the times; without it, the tail is cut first, as in Docker
 public record LogOptions(
     boolean follow,
     int tail,
@@ -23,11 +25,16 @@ public record LogOptions(
     @Nullable Instant until,
     Set<LogStream> streams,
     Map<LogStream, Long> offsets,
-    boolean unfinishedLines) {
+    boolean unfinishedLines,
+    @Nullable LineFilter filter) {
 
   /// All existing lines.
   public static final LogOptions ALL =
-      new LogOptions(false, -1, null, null, Set.of(LogStream.values()), Map.of(), false);
+      new LogOptions(false, -1, null, null, Set.of(LogStream.values()), Map.of(), false, null);
+
+  /// All lines, until the task has ended.
+  public static final LogOptions FOLLOW =
+      new LogOptions(true, -1, null, null, ALL.streams, Map.of(), false, null);
 
   /// Copies the collections. Throws [IllegalArgumentException] for a tail below -1 or no stream.
   public LogOptions {
@@ -57,16 +64,33 @@ public record LogOptions(
         asked.hasUntil() ? Times.instant(asked.getUntil()) : null,
         streams,
         Map.of(),
-        asked.getUnfinishedLines());
+        asked.getUnfinishedLines(),
+        asked.hasPattern() ? new LineFilter(asked.getPattern()) : null);
   }
 
   /// These options for these streams only.
   public LogOptions only(LogStream... chosen) {
-    return new LogOptions(follow, tail, since, until, Set.of(chosen), offsets, unfinishedLines);
+    return new LogOptions(
+        follow, tail, since, until, Set.of(chosen), offsets, unfinishedLines, filter);
   }
 
   /// These options from where an earlier reader has stopped.
   public LogOptions from(Map<LogStream, Long> stopped) {
-    return new LogOptions(follow, tail, since, until, streams, stopped, unfinishedLines);
+    return new LogOptions(follow, tail, since, until, streams, stopped, unfinishedLines, filter);
+  }
+
+  /// These options for the existing lines only, with another tail.
+  public LogOptions once(int lines) {
+    return new LogOptions(false, lines, since, until, streams, offsets, unfinishedLines, filter);
+  }
+
+  /// Whether a time is before [#since].
+  public boolean isEarly(Instant at) {
+    return since != null && at.isBefore(since);
+  }
+
+  /// Whether a time is after [#until].
+  public boolean isLate(Instant at) {
+    return until != null && at.isAfter(until);
   }
 }

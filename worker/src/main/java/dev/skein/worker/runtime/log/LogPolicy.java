@@ -19,6 +19,9 @@ public record LogPolicy(long segmentBytes, int segments) {
   private static final int MIN_SEGMENTS = 2;
   private static final int MAX_SEGMENTS = 100;
 
+  /// The largest policy.
+  static final LogPolicy MAX = new LogPolicy(MAX_SEGMENT_BYTES, MAX_SEGMENTS);
+
   /// Checks the ranges.
   public LogPolicy {
     if (segmentBytes < MIN_SEGMENT_BYTES) {

@@ -23,11 +23,18 @@ public final class LogReader implements AutoCloseable {
 
   private static final int BYTES_MAX = 128 << 10;
 
+  private static final int SEARCH_GROWTH = 16;
+
   private final TaskLog log;
   private final LogOptions options;
   private final List<LogCursor> cursors = new ArrayList<>();
   private final Map<LogCursor, Long> limits = new HashMap<>();
   private final Map<LogStream, Long> starts = new EnumMap<>(LogStream.class);
+
+  /// Where each cursor's latest matching line begins, so that no line is matched twice.
+  private final Map<LogCursor, Long> matches = new HashMap<>();
+
+  private int tailLines;
   private volatile boolean closed;
 
   // Whether the cursors know all that is to be read.
@@ -73,6 +80,11 @@ public final class LogReader implements AutoCloseable {
     return Map.copyOf(starts);
   }
 
+  /// How many lines the tail has; 0 without a tail.
+  public int tailLines() {
+    return tailLines;
+  }
+
   /// The next line or part of a line, or null at the end. A follower's end is the end of the task's
   /// output; otherwise it is the end of the log when the reader was opened, even within a line.
   public @Nullable LogEntry next() throws IOException, InterruptedException {
@@ -110,8 +122,8 @@ public final class LogReader implements AutoCloseable {
     }
   }
 
-  /// The next entry of the output that the cursors know, or null.
-  private @Nullable LogEntry poll() throws IOException {
+  /// As [#next], but never waits: null if the output that the reader knows has no further entry.
+  public @Nullable LogEntry poll() throws IOException {
     while (!closed && !over) {
       var cursor = earliest();
       if (refreshDropped()) {
@@ -125,8 +137,9 @@ public final class LogReader implements AutoCloseable {
       }
       cursor.take();
       cursor.keep();
-      over = options.until() != null && entry.at().isAfter(options.until());
-      if (!over && (options.since() == null || !entry.at().isBefore(options.since()))) {
+      matches.remove(cursor);
+      over = options.isLate(entry.at());
+      if (!over && !options.isEarly(entry.at())) {
         return entry;
       }
     }
@@ -148,6 +161,8 @@ public final class LogReader implements AutoCloseable {
   /// Lets the log shrink to its limit, now that the reader has caught up.
   private void trim() throws IOException {
     for (var cursor : cursors) {
+      // A search may have passed over lines.
+      cursor.keep();
       if (over) {
         cursor.close();
       }
@@ -176,7 +191,22 @@ public final class LogReader implements AutoCloseable {
 
   private @Nullable LogEntry peek(LogCursor cursor) throws IOException {
     var quiet = options.unfinishedLines() && cursor.quiet().compareTo(UNFINISHED_AFTER) >= 0;
-    return cursor.peek(limit(cursor), complete || quiet);
+    while (true) {
+      var entry = cursor.peek(limit(cursor), complete || quiet);
+      var filter = options.filter();
+      var start = cursor.taken();
+      if (entry == null
+          || filter == null
+          || cursor.inLine()
+          || entry.bytes().equals(LogCursor.GAP_LINE)
+          || options.isLate(entry.at())
+          || matches.getOrDefault(cursor, -1L) == start) {
+        return entry;
+      }
+      if (filter.stopsAt(cursor, entry, !options.isEarly(entry.at()))) {
+        matches.put(cursor, start);
+      }
+    }
   }
 
   private long limit(LogCursor cursor) {
@@ -186,18 +216,11 @@ public final class LogReader implements AutoCloseable {
   /// Moves to the start of the last `lines` lines of all streams together: goes back that many in
   /// each stream, then skips the excess, oldest first.
   private void seekToTail(int lines) throws IOException {
-    var tails = new HashMap<LogCursor, Long>();
     var total = 0L;
     for (var cursor : cursors) {
-      var limit = limits.getOrDefault(cursor, 0L);
-      cursor.seekToTail(lines, limit);
-      tails.put(cursor, cursor.taken());
-      for (var entry = peek(cursor); entry != null; entry = peek(cursor)) {
-        cursor.take();
-        total += entry.partial() ? 0 : 1;
-      }
+      total += goBack(cursor, lines);
     }
-    tails.forEach(LogCursor::seek);
+    tailLines = (int) Math.min(total, lines);
     for (var excess = total - lines; excess > 0; ) {
       var cursor = earliest();
       if (cursor == null) {
@@ -205,6 +228,30 @@ public final class LogReader implements AutoCloseable {
       }
       cursor.take();
       excess -= cursor.inLine() ? 0 : 1;
+    }
+  }
+
+  /// Moves back before a stream's last `lines` lines, and returns how many lines follow. A search
+  /// goes back in growing steps until it has enough matches.
+  private long goBack(LogCursor cursor, int lines) throws IOException {
+    var searches = options.filter() != null;
+    var head = cursor.taken();
+    var limit = limits.getOrDefault(cursor, 0L);
+    for (long back = lines; ; back *= SEARCH_GROWTH) {
+      cursor.seek(head);
+      cursor.seekToTail(back, limit);
+      var isAll = cursor.taken() == head || back > limit;
+      var entry = peek(cursor);
+      var first = cursor.taken();
+      var found = 0L;
+      for (; entry != null && !(searches && options.isLate(entry.at())); entry = peek(cursor)) {
+        cursor.take();
+        found += entry.partial() ? 0 : 1;
+      }
+      if (!searches || isAll || found >= lines) {
+        cursor.seek(first);
+        return found;
+      }
     }
   }
 

@@ -10,9 +10,11 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,7 +47,7 @@ final class LogStreamFile {
   /// Whether the log is over its limit for a reader's sake.
   private boolean heldBack;
 
-  private final Path file;
+  private volatile Path file;
   private final LogPolicy policy;
   private final LogTimeIndex index;
   private int truncations;
@@ -60,6 +62,34 @@ final class LogStreamFile {
 
   Path file() {
     return file;
+  }
+
+  /// Null if the file is gone.
+  synchronized @Nullable FileChannel openToRead() throws IOException {
+    return Files.isRegularFile(file) ? FileChannel.open(file, StandardOpenOption.READ) : null;
+  }
+
+  /// Renames the file and its index. Readers go on.
+  synchronized void moveTo(Path target, Path indexFile) throws IOException {
+    file = Files.move(file, target);
+    index.moveTo(indexFile);
+  }
+
+  /// The length of the dated output, including what was dropped.
+  synchronized long end() {
+    return index.end();
+  }
+
+  synchronized long diskBytes() {
+    return index.end() - index.head() + index.bytes();
+  }
+
+  /// When the kept part began and ceased to grow; empty if nothing is kept.
+  synchronized List<Instant> span() throws IOException {
+    var times = new LogTimeCache(index.read(0));
+    return times.pairs() < 2
+        ? List.of()
+        : List.of(times.at(index.head() + 1), times.at(index.end()));
   }
 
   /// Keeps the log from the returned position on, which the caller advances.

@@ -21,7 +21,7 @@ final class LogTimeIndex {
   private static final long FILE_BYTES_MAX = 2L * MAX_PAIRS * PAIR_BYTES;
   private static final long NANOS = 1_000_000_000L;
 
-  private final Path file;
+  private Path file;
   private int pairs;
   private long head;
   private long end;
@@ -86,6 +86,14 @@ final class LogTimeIndex {
 
   int pairs() {
     return pairs;
+  }
+
+  long bytes() {
+    return (long) pairs * PAIR_BYTES;
+  }
+
+  void moveTo(Path target) throws IOException {
+    file = Files.move(file, target);
   }
 
   /// Adds a pair. Times never go backward, even if the clock does.

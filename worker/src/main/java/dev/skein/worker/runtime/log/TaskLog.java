@@ -1,13 +1,17 @@
 package dev.skein.worker.runtime.log;
 
+import dev.skein.host.file.ChecksummedFile;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
@@ -20,6 +24,9 @@ public final class TaskLog {
   /// A follower checks the log itself after this time, in case a notification was lost.
   private static final long LOOK_AGAIN_MILLIS = 1000;
 
+  private static final String TIMES = "times";
+  private static final String FORWARDED = "forwarded";
+
   private final Path directory;
   private final Path lossFile;
   private final InstantSource clock;
@@ -28,12 +35,16 @@ public final class TaskLog {
       new AtomicReference<>(new CountDownLatch(1));
   private volatile boolean ended;
   private volatile boolean relayed;
+  private volatile boolean moved;
+  // Guarded by this.
+  private Path forwardedFile;
 
   TaskLog(Path directory, Path indexDirectory, LogPolicy policy, InstantSource clock)
       throws IOException {
     this.directory = directory;
     this.clock = clock;
     lossFile = indexDirectory.resolve("lost");
+    forwardedFile = indexDirectory.resolve(FORWARDED);
     for (var stream : LogStream.values()) {
       streams.put(
           stream,
@@ -41,6 +52,74 @@ public final class TaskLog {
               directory.resolve(stream.fileName()),
               indexDirectory.resolve(stream.fileName()),
               policy));
+    }
+  }
+
+  /// Opens a log that was [moved](#moveTo) to this directory.
+  public static TaskLog moved(Path directory) throws IOException {
+    // Lines without a time, as after a crash, get the directory's.
+    var movedAt = InstantSource.fixed(Files.getLastModifiedTime(directory).toInstant());
+    var log = new TaskLog(directory, directory.resolve(TIMES), LogPolicy.MAX, movedAt);
+    log.end();
+    return log;
+  }
+
+  /// Moves the files of an ended log into an empty directory of the same file system. Readers go
+  /// on.
+  public synchronized void moveTo(Path target) throws IOException {
+    moved = true;
+    var times = Files.createDirectory(target.resolve(TIMES));
+    for (var each : streams.entrySet()) {
+      var name = each.getKey().fileName();
+      each.getValue().moveTo(target.resolve(name), times.resolve(name));
+    }
+    if (Files.exists(forwardedFile)) {
+      Files.move(forwardedFile, times.resolve(FORWARDED));
+    }
+    forwardedFile = times.resolve(FORWARDED);
+  }
+
+  public boolean isMoved() {
+    return moved;
+  }
+
+  /// All bytes that the task is known to have written. Reads no file.
+  public long length() {
+    return streams.values().stream().mapToLong(LogStreamFile::end).sum();
+  }
+
+  public long diskBytes() {
+    return streams.values().stream().mapToLong(LogStreamFile::diskBytes).sum();
+  }
+
+  /// The times of the first and the last line of each stream that has any, in order.
+  public List<Instant> span() throws IOException {
+    var times = new ArrayList<Instant>();
+    for (var stream : streams.values()) {
+      times.addAll(stream.span());
+    }
+    return times.stream().sorted().toList();
+  }
+
+  /// How far each stream was forwarded; empty if that is unknown.
+  public synchronized Map<LogStream, Long> forwarded() {
+    try {
+      var stored = ByteBuffer.wrap(ChecksummedFile.read(forwardedFile));
+      var offsets = new EnumMap<LogStream, Long>(LogStream.class);
+      streams.keySet().forEach(stream -> offsets.put(stream, stored.getLong()));
+      offsets.values().removeIf(offset -> offset < 0);
+      return offsets;
+    } catch (IOException e) {
+      return Map.of();
+    }
+  }
+
+  /// Stores the offsets for [#forwarded].
+  public synchronized void noteForwarded(Map<LogStream, Long> offsets) throws IOException {
+    if (!offsets.equals(forwarded())) {
+      var stored = ByteBuffer.allocate(streams.size() * Long.BYTES);
+      streams.keySet().forEach(stream -> stored.putLong(offsets.getOrDefault(stream, -1L)));
+      ChecksummedFile.write(forwardedFile, stored.array(), false);
     }
   }
 
@@ -84,7 +163,8 @@ public final class TaskLog {
     return Objects.requireNonNull(streams.get(stream));
   }
 
-  boolean ended() {
+  /// Whether the task writes no more.
+  public boolean ended() {
     return ended;
   }
 

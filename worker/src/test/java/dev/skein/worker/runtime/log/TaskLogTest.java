@@ -37,7 +37,7 @@ class TaskLogTest {
   private static final DriverConfig NO_OPTIONS = DriverConfig.getDefaultInstance();
 
   private static final LogOptions FOLLOW =
-      new LogOptions(true, -1, null, null, LogOptions.ALL.streams(), Map.of(), false);
+      new LogOptions(true, -1, null, null, LogOptions.ALL.streams(), Map.of(), false, null);
 
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final LogPolicy SMALL = new LogPolicy(64 * 1024, 3);
@@ -169,7 +169,8 @@ class TaskLogTest {
             START.plusSeconds(5),
             LogOptions.ALL.streams(),
             Map.of(),
-            false);
+            false,
+            null);
     assertThat(lines(taskLog, options)).containsExactly("err2", "out2", "out3");
   }
 
@@ -409,7 +410,8 @@ class TaskLogTest {
   void aFollowerMayAskForALineThatStaysUnfinished() throws Exception {
     var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "Password:");
-    var options = new LogOptions(true, -1, null, null, Set.of(LogStream.STDOUT), Map.of(), true);
+    var options =
+        new LogOptions(true, -1, null, null, Set.of(LogStream.STDOUT), Map.of(), true, null);
     try (var reader = taskLog.read(options)) {
       now.set(now.get().plus(LogReader.UNFINISHED_AFTER));
       assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("Password:");
@@ -486,6 +488,7 @@ class TaskLogTest {
   }
 
   private static LogOptions tail(int lines) {
-    return new LogOptions(false, lines, null, null, LogOptions.ALL.streams(), Map.of(), false);
+    return new LogOptions(
+        false, lines, null, null, LogOptions.ALL.streams(), Map.of(), false, null);
   }
 }

@@ -1,0 +1,83 @@
+package dev.skein.cli.command.service;
+
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.ListingFlags;
+import dev.skein.cli.framework.UsageException;
+import java.io.IOException;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// Chooses between the logs of present tasks and a search, which also finds tasks that are gone.
+/// Options that look into the past mean a search, and so does a name that no longer exists.
+///
+/// @param stack the stack, or ""
+/// @param sources the services and tasks as the user named them
+public record LogSearchRequest(String stack, List<String> sources) {
+
+  private static final int NOT_FOUND = 404;
+  private static final int NOT_IMPLEMENTED = 501;
+
+  /// Prints the logs.
+  ///
+  /// @param present finds the API's paths of the sources, or fails if one does not exist
+  public int print(
+      CommandContext context, Arguments arguments, EngineClient.Change<List<String>> present)
+      throws IOException {
+    ServiceLogsCommand.requireValidTail(arguments);
+    arguments.refuseEmpty("grep");
+    if (arguments.is("ignore-case") && !arguments.has("grep")) {
+      throw new UsageException("--ignore-case needs --grep");
+    }
+    if (arguments.has("until") && arguments.is("follow")) {
+      throw new UsageException("--until and --follow do not go together");
+    }
+    var needed = arguments.is("all") || Stream.of("grep", "until").anyMatch(arguments::has);
+    List<String> paths = List.of();
+    FailureException absent = null;
+    try {
+      paths = present.attempt();
+    } catch (FailureException e) {
+      absent = e;
+    }
+    if (absent == null && !needed && arguments.text("since", "").isEmpty()) {
+      return ServiceLogsCommand.print(context, arguments, paths);
+    }
+    try {
+      ServiceLogsCommand.print(context, arguments, query(context, arguments));
+      return ExitCode.SUCCESS;
+    } catch (ApiException e) {
+      var tooOld = e.isUnknownRoute() || e.status() == NOT_IMPLEMENTED;
+      if (absent != null && (tooOld || e.status() == NOT_FOUND)) {
+        // After its first clause, the answer names the nodes that were not searched.
+        var nodes = tooOld ? "" : String.valueOf(e.getMessage()).replaceFirst("^[^;]*", "");
+        throw new FailureException(absent.getMessage() + nodes);
+      }
+      if (!tooOld) {
+        throw e;
+      }
+      if (needed) {
+        throw new FailureException(
+            "this manager or the leader is too old for --grep, --until and --all: upgrade the"
+                + " cluster");
+      }
+      arguments.warn("this manager or the leader is too old to find the logs of former tasks");
+      return ServiceLogsCommand.print(context, arguments, paths);
+    }
+  }
+
+  private RequestTarget query(CommandContext context, Arguments arguments) {
+    var query = ServiceLogsCommand.query(context, arguments, "/skein/v1");
+    ListingFlags.time(context, arguments, "until", query);
+    query.withSwitch("ignoreCase", arguments.is("ignore-case"));
+    return query
+        .with("stack", stack)
+        .with("sources", String.join(",", sources))
+        .with("grep", arguments.text("grep", ""));
+  }
+}

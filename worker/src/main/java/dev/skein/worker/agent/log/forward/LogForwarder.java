@@ -1,0 +1,184 @@
+package dev.skein.worker.agent.log.forward;
+
+import dev.skein.model.Backoff;
+import dev.skein.proto.v1.LogSettings;
+import dev.skein.worker.agent.log.LogStore;
+import dev.skein.worker.agent.log.StoredLog;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Sends the lines of a node's logs to the cluster's syslog receiver, each at least once.
+///
+/// It reads the logs' files, so a receiver delays no task. Each connection carries one batch, which
+/// is sent again unless the receiver confirms it. A thread runs only while a receiver is set.
+/// Thread-safe.
+public final class LogForwarder implements AutoCloseable {
+
+  private static final Logger LOG = LoggerFactory.getLogger(LogForwarder.class);
+  private static final Duration LOOK_AGAIN = Duration.ofMillis(500);
+  private static final Duration CLOSE_PATIENCE = Duration.ofSeconds(1);
+  private static final Backoff RETRY = Backoff.ofMillis(500, 10_000);
+
+  /// How long a batch takes further lines.
+  private static final Duration BATCH_TIME = Duration.ofSeconds(3);
+
+  /// The limit of a batch begins small, and doubles while the receiver keeps up. So a slow receiver
+  /// gets batches that it can read within a connection's lifetime.
+  private static final long BATCH_BYTES_MIN = 64 << 10;
+
+  private static final long BATCH_BYTES_MAX = 16 << 20;
+
+  /// The most bytes of one log before the next has its turn.
+  private static final long TURN_BYTES = 1 << 20;
+
+  private final SyslogRecords records;
+  private final LongSupplier nanoTime;
+  private volatile LogSettings settings = LogSettings.getDefaultInstance();
+  private volatile String error = "";
+  private volatile @Nullable SyslogConnection connection;
+  // Guarded by this.
+  private @Nullable Thread thread;
+  private boolean closed;
+  // Owned by the thread.
+  private final UnsentLines unsent;
+  private long batchBytes = BATCH_BYTES_MIN;
+  private String unreadable = "";
+
+  /// @param host the node's host name
+  public LogForwarder(LogStore store, String host, String nodeId, LongSupplier nanoTime) {
+    unsent = new UnsentLines(store);
+    records = new SyslogRecords(host, nodeId);
+    this.nanoTime = nanoTime;
+  }
+
+  /// Sets or removes the receiver. Does not block.
+  public synchronized void configure(LogSettings changed) {
+    if (closed || changed.equals(settings)) {
+      return;
+    }
+    settings = changed;
+    if (thread != null) {
+      LockSupport.unpark(thread);
+    } else if (!changed.getForward().isEmpty()) {
+      thread = Thread.ofPlatform().daemon().name("log-forwarder").start(this::run);
+    }
+  }
+
+  /// Why the last batch has failed; empty if it has not.
+  public String error() {
+    return error;
+  }
+
+  /// The settings for the next batch; null when the thread is to end.
+  private synchronized @Nullable LogSettings next() {
+    if (settings.getForward().isEmpty()) {
+      thread = null;
+      error = "";
+      return null;
+    }
+    return settings;
+  }
+
+  private void run() {
+    var pause = Duration.ZERO;
+    LogSettings tried = null;
+    for (var now = next(); now != null; now = next()) {
+      // A new receiver is tried even without lines, so that a mistake shows at once.
+      if (now.equals(tried) && error.isEmpty() && unsent.waiting().isEmpty()) {
+        LockSupport.parkNanos(LOOK_AGAIN.toNanos());
+        continue;
+      }
+      tried = now;
+      var failure = sendBatch(now);
+      if (error.isEmpty() && !failure.isEmpty()) {
+        LOG.warn("logs can't be forwarded to {}: {}", now.getForward(), failure);
+      }
+      error = failure;
+      pause = failure.isEmpty() ? Duration.ZERO : RETRY.next(pause);
+      if (now.equals(settings)) {
+        LockSupport.parkNanos(pause.toNanos());
+      }
+    }
+  }
+
+  /// Returns why the batch has failed, or "".
+  private String sendBatch(LogSettings to) {
+    var began = nanoTime.getAsLong();
+    unreadable = "";
+    var out = new SyslogConnection();
+    try (out) {
+      connection = out;
+      out.open(to);
+      fill(out, to);
+      out.confirm();
+      unsent.confirm();
+      var quick = nanoTime.getAsLong() - began < SyslogConnection.LIFETIME.toNanos() / 4;
+      batchBytes =
+          Math.clamp(quick ? batchBytes * 2 : batchBytes / 2, BATCH_BYTES_MIN, BATCH_BYTES_MAX);
+      return unreadable;
+    } catch (IOException e) {
+      unsent.rewind();
+      batchBytes = BATCH_BYTES_MIN;
+      return out.reason(e);
+    }
+  }
+
+  /// Writes lines as they come, until the batch is full or old, or the settings change.
+  private void fill(SyslogConnection out, LogSettings to) throws IOException {
+    var end = nanoTime.getAsLong() + BATCH_TIME.toNanos();
+    var left = batchBytes;
+    while (true) {
+      var before = left;
+      for (var log : unsent.waiting()) {
+        var batch = take(log, Math.min(left, TURN_BYTES));
+        out.write(batch);
+        left -= batch.length;
+        if (left <= 0 || nanoTime.getAsLong() - end >= 0 || !to.equals(settings)) {
+          return;
+        }
+      }
+      if (left == batchBytes || nanoTime.getAsLong() - end >= 0 || !to.equals(settings)) {
+        return;
+      }
+      if (before - left < BATCH_BYTES_MIN) {
+        LockSupport.parkNanos(LOOK_AGAIN.toNanos());
+      }
+    }
+  }
+
+  /// A log that can't be read does not hold up the others.
+  private byte[] take(StoredLog log, long bytesMax) {
+    try {
+      return records.of(log.origin(), unsent.take(log, bytesMax));
+    } catch (IOException e) {
+      unreadable = "the log of task %s can't be read: %s".formatted(log.origin().getTaskId(), e);
+      return new byte[0];
+    }
+  }
+
+  /// Gives the receiver a moment to confirm the last batch, so that the next daemon repeats no
+  /// line.
+  @Override
+  public void close() {
+    Thread last;
+    synchronized (this) {
+      configure(LogSettings.getDefaultInstance());
+      closed = true;
+      last = thread;
+    }
+    try {
+      if (last != null
+          && !last.join(CLOSE_PATIENCE)
+          && connection instanceof SyslogConnection open) {
+        open.close();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

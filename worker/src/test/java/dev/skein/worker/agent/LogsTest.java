@@ -3,10 +3,15 @@ package dev.skein.worker.agent;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_COMPLETE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.Timestamp;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.LogPositions;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.AgentHello;
+import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ControlGrpc;
+import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogPosition;
@@ -15,10 +20,16 @@ import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.PublishLogsMessage;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
+import dev.skein.worker.agent.log.LogStore;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
+import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.Status;
@@ -51,6 +62,7 @@ final class LogsTest {
   @TempDir Path directory;
   private final Lab lab = new Lab();
   private final List<TaskRuntime> runtimes = new ArrayList<>();
+  private volatile Principal caller = Principals.LEADER;
   private Server server;
   private ManagedChannel control;
 
@@ -65,7 +77,9 @@ final class LogsTest {
                 new ControlGrpc.ControlImplBase() {
                   @Override
                   public void logs(LogsRequest request, StreamObserver<LogsResponse> observer) {
-                    broker.logs(request, observer);
+                    Context.current()
+                        .withValue(Principals.CURRENT, caller)
+                        .run(() -> broker.logs(request, observer));
                   }
                 })
             .intercept(CallerInterceptor.forLocalCalls("m1"))
@@ -97,7 +111,15 @@ final class LogsTest {
             InstantSource.system());
     runtimes.add(runtime);
     lab.node(id, dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);
-    return lab.worker(id, runtime, AgentJournal.none(), "m1");
+    var worker = lab.worker(id, runtime, AgentJournal.none(), "m1");
+    var kept = directory.resolve(id + "-logs");
+    worker
+        .agent
+        .hooks()
+        .keepLogsIn(
+            new LogStore(kept, worker.agent::tasks, List.of(runtime), InstantSource.system()),
+            _ -> {});
+    return worker;
   }
 
   /// What a client gets.
@@ -146,6 +168,158 @@ final class LogsTest {
         .logs(
             LogsRequest.newBuilder().setRef(ref).setKind(kind).setOptions(options).build(), client);
     return client;
+  }
+
+  private Client search(String source, String pattern, LogOptions options) {
+    var request = LogsRequest.newBuilder().setOptions(options);
+    request.getOptionsBuilder().getPatternBuilder().setText(pattern);
+    request.getSearchBuilder().addSources(source);
+    var client = new Client();
+    ControlGrpc.newStub(control).logs(request.build(), client);
+    return client;
+  }
+
+  private Client searched(String source, String pattern) throws Exception {
+    var client = search(source, pattern, ALL);
+    assertThat(client.end().getCode()).isEqualTo(Status.Code.OK);
+    return client;
+  }
+
+  private void complete(String task, String service, Lab.Worker worker) {
+    lab.task(task, service, worker.id);
+    lab.awaitObserved(task, TASK_STATE_COMPLETE);
+  }
+
+  private void reap(String task, Lab.Worker worker) {
+    lab.remove(Kinds.TASK, task);
+    lab.await(task + " is removed", () -> worker.stateOf(task) == null);
+  }
+
+  private void place(String service, String name, String stack) {
+    var changed = lab.store.state().service(service).toBuilder();
+    changed.getSpecBuilder().setName(name).putLabels("com.docker.stack.namespace", stack);
+    lab.change(ChangeSets.update(changed.build()).toBuilder());
+  }
+
+  private static Principal deployer(String stack) {
+    return Principal.newBuilder().setRole(UserRole.USER_ROLE_DEPLOYER).addStacks(stack).build();
+  }
+
+  @Test
+  void aSearchFindsReapedTasksAndRemovedServicesInTimeOrder() throws Exception {
+    var w1 = worker("w1");
+    var w2 = worker("w2");
+    lab.service("s1", List.of("sh", "-c", "echo noise; echo out of $SKEIN_TASK_ID"));
+    complete("t1", "s1", w1);
+    complete("t2", "s1", w2);
+    complete("t3", "s1", w1);
+    reap("t2", w2);
+    reap("t1", w1);
+
+    var plain = logs("s1", ObjectKind.OBJECT_KIND_SERVICE, ALL);
+    plain.end();
+    assertThat(plain.texts()).containsExactly("noise", "out of t3");
+    assertThat(searched("s1-name", "out").texts())
+        .containsExactly("out of t1", "out of t2", "out of t3");
+    assertThat(searched("t2", "").texts()).containsExactly("noise", "out of t2");
+
+    reap("t3", w1);
+    lab.remove(Kinds.SERVICE, "s1");
+    assertThat(searched("s1-name", "out").lines)
+        .hasSize(3)
+        .allMatch(line -> line.getTaskName().equals("s1-name.1"));
+    assertThat(searched("s1-name", "nowhere").lines).isEmpty();
+    assertThat(search("other", "", ALL).end().getCode()).isEqualTo(Status.Code.NOT_FOUND);
+    assertThat(search("s1-name", "(", ALL).end().getDescription()).contains("missing closing )");
+
+    w2.kill();
+    lab.await(
+        "the node is named",
+        () -> {
+          var client = search("s1-name", "out", ALL);
+          client.ended.join();
+          return client.notices.contains(
+              "node w2 is not connected: any logs that it keeps are missing");
+        });
+  }
+
+  @Test
+  void aDeployerReadsOnlyItsStacksLogsWhoeverHasTheNameNow() throws Exception {
+    var w1 = worker("w1");
+    lab.service("s1", List.of("echo", "of the shop"));
+    place("s1", "web", "blog");
+    complete("t1", "s1", w1);
+    place("s1", "web", "shop");
+    lab.await(
+        "the node knows the new stack",
+        () -> w1.agent.task("t1").assignment().getStack().equals("shop"));
+    reap("t1", w1);
+    lab.remove(Kinds.SERVICE, "s1");
+    caller = deployer("blog");
+    assertThat(search("web", "", ALL).end().getCode()).isEqualTo(Status.Code.NOT_FOUND);
+    assertThat(search("t1", "", ALL).end().getCode()).isEqualTo(Status.Code.NOT_FOUND);
+
+    lab.service("s2", List.of("echo", "of the blog"));
+    place("s2", "web", "blog");
+    complete("t2", "s2", w1);
+    assertThat(searched("web", "").texts()).containsExactly("of the blog");
+    caller = deployer("shop");
+    assertThat(searched("web", "").texts()).containsExactly("of the shop");
+    caller = Principals.LEADER;
+    assertThat(searched("web", "").texts()).containsExactly("of the shop", "of the blog");
+    caller = Principal.newBuilder().setRole(UserRole.USER_ROLE_VIEWER).build();
+    assertThat(search("web", "", ALL).end().getCode()).isEqualTo(Status.Code.PERMISSION_DENIED);
+  }
+
+  @Test
+  void aFollowedSearchGivesKeptLinesOnceAndThenNewMatches() throws Exception {
+    var w1 = worker("w1");
+    lab.service("s1", List.of("sh", "-c", "echo noise; echo out of $SKEIN_TASK_ID"));
+    complete("t1", "s1", w1);
+    reap("t1", w1);
+
+    var client = search("s1-name", "out", FOLLOW);
+    lab.await("the kept line has come", () -> client.lines.size() == 1);
+    w1.cut();
+    complete("t2", "s1", w1);
+    lab.await("the new line has come", () -> client.texts().contains("out of t2"));
+    assertThat(client.texts()).containsExactly("out of t1", "out of t2");
+  }
+
+  @Test
+  void anOlderNodeThatIgnoresThePatternIsNamedAndGivesNoLine() throws Exception {
+    lab.node("old", dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);
+    lab.service("s1", List.of("true"));
+    lab.task("t1", "s1", "old");
+    var stub = DispatcherGrpc.newBlockingV2Stub(lab.channel("m1", "old"));
+    var session = stub.session();
+    session.write(
+        AgentMessage.newBuilder().setHello(AgentHello.newBuilder().setAddr("127.0.0.1")).build());
+    assertThat(session.read().hasAccepted()).isTrue();
+
+    for (var pattern : List.of("needle", "")) {
+      var client = search("s1", pattern, ALL);
+      var asked = session.read();
+      while (!asked.hasLogSubscription()) {
+        asked = session.read();
+      }
+      var line =
+          LogLine.newBuilder().setTaskId("t1").setTimestamp(Timestamp.newBuilder().setSeconds(1));
+      var publication = stub.publishLogs();
+      publication.write(
+          PublishLogsMessage.newBuilder()
+              .setSubscriptionId(asked.getLogSubscription().getSubscriptionId())
+              .addLines(line)
+              .build());
+      publication.halfClose();
+
+      assertThat(client.end().isOk()).isTrue();
+      assertThat(client.lines).hasSize(pattern.isEmpty() ? 1 : 0);
+      assertThat(pattern.isEmpty() ? client.notices : client.warnings)
+          .singleElement()
+          .asString()
+          .contains("node old runs an older version");
+    }
   }
 
   @Test

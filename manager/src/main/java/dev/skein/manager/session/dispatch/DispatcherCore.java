@@ -19,7 +19,6 @@ import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
-import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.state.ClusterState;
@@ -230,11 +229,12 @@ public final class DispatcherCore {
         for (var change : commit.changes()) {
           var task = change.of(Kinds.TASK);
           var node = change.of(Kinds.NODE);
+          var service = change.of(Kinds.SERVICE);
           if (task != null) {
             taskChanged(task, now);
           } else if (node != null) {
             nodeChanged(node, now);
-          } else if (change.of(Kinds.SERVICE) instanceof ObjectChange<Service> service) {
+          } else if (service != null) {
             sessions.serviceChanged(service, state);
           } else if (change.is(Kinds.CLUSTER)) {
             clusterChanged();

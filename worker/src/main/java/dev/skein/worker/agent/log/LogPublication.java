@@ -11,7 +11,6 @@ import dev.skein.proto.v1.PublishLogsResponse;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.log.LineFilter;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import dev.skein.worker.runtime.log.LogStream;
@@ -149,7 +148,8 @@ final class LogPublication {
   /// Stops reading and sending.
   void cancel() {
     cancelled = true;
-    if (options.filter() instanceof LineFilter filter) {
+    var filter = options.filter();
+    if (filter != null) {
       filter.cancel();
     }
     readers.values().forEach(LogPublication::close);
@@ -453,9 +453,8 @@ final class LogPublication {
   }
 
   private long progress() {
-    return options.filter() instanceof LineFilter filter && !options.follow()
-        ? filter.examined()
-        : 0;
+    var filter = options.filter();
+    return filter == null || options.follow() ? 0 : filter.examined();
   }
 
   private @Nullable Piece next(int taken, int bytes) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.skein.host.process.Polling;
 import dev.skein.proto.v1.DriverConfig;
+import dev.skein.proto.v1.LogPattern;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -22,8 +23,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -103,6 +107,68 @@ class TaskLogTest {
     write(taskLog, 5, LogStream.STDOUT, "out3\n");
     write(taskLog, 6, LogStream.STDERR, "err3\n");
     return taskLog;
+  }
+
+  private static LogOptions search(
+      String pattern, int tail, @Nullable Instant until, boolean follow) {
+    var filter =
+        new LineFilter(LogPattern.newBuilder().setText(pattern).setIgnoreCase(true).build());
+    return new LogOptions(
+        follow, tail, null, until, LogOptions.ALL.streams(), Map.of(), false, filter);
+  }
+
+  @Test
+  void theTailOfASearchCountsOnlyItsLines() throws Exception {
+    var taskLog = threeLinesOfEach();
+    write(taskLog, 7, LogStream.STDOUT, "noise\n".repeat(5_000));
+
+    assertThat(lines(taskLog, search("^OUT|1$", -1, null, false)))
+        .containsExactly("out1", "err1", "out2", "out3");
+    assertThat(lines(taskLog, search("[12]", 3, null, false)))
+        .containsExactly("err1", "err2", "out2");
+    assertThat(lines(taskLog, search("", 2, START.plusSeconds(4), false)))
+        .containsExactly("err2", "out2");
+    assertThat(lines(taskLog, search("nowhere", 2, null, false))).isEmpty();
+    assertThat(lines(taskLog, search("out", 0, null, false))).isEmpty();
+  }
+
+  @Test
+  void aLongLineMatchesAsAWhole() throws Exception {
+    keepMore();
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
+    var acrossParts = "x".repeat(LogEntry.PART_BYTES_MAX - 3) + "needle" + "x".repeat(40_000);
+    var acrossPieces =
+        "y".repeat(LogEntry.UNFINISHED_BYTES_MAX - 3) + "needle" + "x".repeat(1 << 21);
+    write(
+        taskLog,
+        1,
+        LogStream.STDOUT,
+        acrossParts + "\n" + "z".repeat(50_000) + "\n" + acrossPieces + "\nend\n");
+
+    assertThat(
+            String.join("", lines(taskLog, search("needle", -1, null, false)))
+                .equals(acrossParts + acrossPieces))
+        .isTrue();
+    assertThat(String.join("", lines(taskLog, search("^x", 1, null, false))).equals(acrossParts))
+        .isTrue();
+  }
+
+  @Test
+  void aFollowerWithoutMatchesLetsTheLogShrink() throws Exception {
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
+    var options = search("needle", -1, null, true);
+    try (var reader = taskLog.read(options)) {
+      var match = new FutureTask<>(reader::next);
+      Thread.ofVirtual().start(match);
+      write(taskLog, 1, LogStream.STDOUT, "noise\n".repeat(200_000));
+      // The class's timeout bounds this wait.
+      while (options.filter().examined() < 1_200_000 || taskLog.diskBytes() > SMALL.maxBytes()) {
+        LockSupport.parkNanos(1_000_000);
+        assertThat(Thread.interrupted()).as("the log shrinks").isFalse();
+      }
+      write(taskLog, 2, LogStream.STDOUT, "a needle\n");
+      assertThat(match.get().line()).isEqualTo("a needle");
+    }
   }
 
   @Test

@@ -172,9 +172,8 @@ public final class LogForwarder implements AutoCloseable {
       last = thread;
     }
     try {
-      if (last != null
-          && !last.join(CLOSE_PATIENCE)
-          && connection instanceof SyslogConnection open) {
+      var open = last == null || last.join(CLOSE_PATIENCE) ? null : connection;
+      if (open != null) {
         open.close();
       }
     } catch (InterruptedException e) {

@@ -1,0 +1,137 @@
+package dev.skein.worker.agent.log;
+
+import static dev.skein.worker.runtime.log.LogStream.STDOUT;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.host.file.FileTree;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.LogSettings;
+import dev.skein.proto.v1.LogSubscription;
+import dev.skein.worker.runtime.log.LogOptions;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class LogStoreTest {
+  @TempDir Path directory;
+  private LogNode node;
+
+  @BeforeEach
+  void open() throws IOException {
+    node = new LogNode(directory);
+  }
+
+  @AfterEach
+  void close() {
+    node.close();
+  }
+
+  private List<String> tasks() {
+    return node.store().all().stream().map(log -> log.origin().getTaskId()).toList();
+  }
+
+  private void prune(LogSettings.Builder settings) {
+    node.store().configure(settings.build());
+    node.store().prune();
+  }
+
+  @Test
+  void theNextDaemonFindsAKeptLogWithItsTimes() throws Exception {
+    var written = node.pass(Duration.ZERO);
+    node.run("t1", "last words\n");
+    node.restart();
+
+    var log = node.store().all().getFirst();
+    assertThat(log.origin().getServiceName()).isEqualTo("web");
+    try (var reader = log.open().read(LogOptions.ALL)) {
+      var entry = reader.next();
+      assertThat(entry.line()).isEqualTo("last words");
+      assertThat(entry.at()).isEqualTo(written);
+    }
+  }
+
+  @Test
+  void aReaderGoesOnWhenItsTaskIsRemoved() throws Exception {
+    node.start("t1", "");
+    node.write("t1", STDOUT, "line\n");
+    try (var reader = node.store().all().getFirst().open().read(LogOptions.ALL)) {
+      node.remove("t1");
+      assertThat(reader.next().line()).isEqualTo("line");
+    }
+  }
+
+  @Test
+  void emptyLogsAndThoseOfTheDriverNoneAreNotKept() throws Exception {
+    node.run("t1", "");
+    node.start("t2", "none");
+    node.write("t2", STDOUT, "secret\n");
+    node.remove("t2");
+
+    assertThat(tasks()).isEmpty();
+    assertThat(directory.resolve("kept")).doesNotExist();
+  }
+
+  @Test
+  void theOldestLogsGoFirstByBytesAndByAge() throws Exception {
+    for (var id : List.of("d", "c", "b", "a")) {
+      node.run(id, "x".repeat(999_999) + "\n");
+    }
+    node.restart();
+
+    prune(LogSettings.newBuilder().setKeepBytes(3_500_000));
+    assertThat(tasks()).containsExactly("c", "b", "a");
+    node.pass(Duration.ofDays(7).minusMillis(500));
+    prune(LogSettings.newBuilder());
+    assertThat(tasks()).containsExactly("a");
+    prune(LogSettings.newBuilder().setKeepFor(Times.proto(Duration.ZERO)));
+    assertThat(directory.resolve("kept")).isEmptyDirectory();
+  }
+
+  @Test
+  void nothingExpiresBeforeTheNodeKnowsTheSettings() throws Exception {
+    node.run("t1", "line\n");
+    node.pass(Duration.ofDays(20));
+    node.store().prune();
+
+    assertThat(tasks()).containsExactly("t1");
+  }
+
+  @Test
+  void aDamagedDescriptionHidesOnlyItsOwnLog() throws Exception {
+    node.run("t1", "line\n");
+    node.run("t2", "line\n");
+    Files.writeString(node.store().all().getFirst().directory().resolve("about"), "damage");
+    node.restart();
+
+    assertThat(tasks()).containsExactlyInAnyOrder("", "t2");
+  }
+
+  @Test
+  void theKeptLogsOfAReplicaShareOneTailAndTheOthersStayClosed() throws Exception {
+    for (var task = 0; task < 50; task++) {
+      node.run("t" + task, "first " + task + "\nsecond " + task + "\n");
+    }
+    // Opening this log would fail.
+    FileTree.delete(node.store().all().get(47).directory());
+    var subscription = LogSubscription.newBuilder();
+    subscription.getSearchBuilder().addSources("web");
+    subscription.getOptionsBuilder().setStdout(true).setTail(3).getPatternBuilder();
+    var selection = new LogSelection(subscription.build(), "w1");
+
+    var lines = new ArrayList<String>();
+    for (var log : node.store().all().reversed()) {
+      var cursor = selection.cursor(log, LogOptions.of(subscription.getOptions()));
+      while (cursor != null && cursor.advance()) {
+        cursor.pass(line -> lines.add(line.getLine().toStringUtf8()));
+      }
+    }
+    assertThat(lines).containsExactly("first 49", "second 49", "second 48");
+  }
+}

@@ -28,6 +28,7 @@ import dev.skein.manager.member.RaftMetrics;
 import dev.skein.manager.plan.loop.ControlLoop;
 import dev.skein.manager.plan.loop.LoopMetrics;
 import dev.skein.manager.plan.loop.Planners;
+import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.support.DoctorReportBroker;
@@ -120,6 +121,7 @@ public final class ManagerNode implements AutoCloseable {
   private final ManagerChannels channels;
   private final LeaderChannel leader;
   private final EventLog events;
+  private final ProblemTracker problems;
   private final DashboardService views;
   private final DispatcherService dispatcher;
   private final LoopMetrics planning;
@@ -157,6 +159,8 @@ public final class ManagerNode implements AutoCloseable {
     var logs = new LogBroker(ids, config.clock());
     events = new EventLog(store, config.clock());
     var stats = new ClusterStats(config.steadyClock());
+    problems =
+        new ProblemTracker(store, stats::fresh, raft::peers, config.clock(), config.nanoTime());
     var mutations =
         new MutationExecutor(
             store, new Admission(raft::peers, config.random()), config.clock(), calls);
@@ -184,6 +188,7 @@ public final class ManagerNode implements AutoCloseable {
             new Planning(ids),
             stats,
             dispatcher,
+            problems,
             execs,
             upgrades,
             usage.recording(stats),

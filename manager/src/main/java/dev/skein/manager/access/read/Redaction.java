@@ -65,6 +65,7 @@ public final class Redaction {
           Placement constraints
           Platform architecture os
           PortConfig name task_addr host_addr
+          Problem id kind name caused_by service
           Rearrangement id emptied_node_ids
           RemoteManager node_id addr
           RepositorySpec password_secret keys_secret
@@ -110,6 +111,7 @@ public final class Redaction {
           LocalNodeInfo error
           Node manager_problem
           NodeStatus message
+          Problem text cause repair
           Rearrangement message
           StackRevision message
           StackServiceStatus message

@@ -1,15 +1,32 @@
 package dev.skein.manager.problem.state;
 
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.PeerStatus;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /// All from which the leader derives the problems.
 ///
 /// @param stats the nodes' fresh reports, by node id
 /// @param peers the members of the Raft group
 public record Observation(
-    ClusterState state, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {}
+    ClusterState state, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
+
+  public boolean leads(Node node) {
+    return peers(node).anyMatch(PeerStatus::leader);
+  }
+
+  /// Whether the node is a manager that does not answer the leader.
+  public boolean isUnreachable(Node node) {
+    return peers(node).anyMatch(peer -> Boolean.FALSE.equals(peer.reachable()));
+  }
+
+  private Stream<PeerStatus> peers(Node node) {
+    var raftId = node.getManagerStatus().getRaftId();
+    return peers.stream().filter(peer -> peer.member().id().equals(raftId));
+  }
+}

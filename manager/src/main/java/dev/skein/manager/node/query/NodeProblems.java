@@ -1,0 +1,95 @@
+package dev.skein.manager.node.query;
+
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_MANAGER_UNREACHABLE;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_CERTIFICATE;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_MEMORY;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_PROMOTION_STUCK;
+
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Finds the nodes that are down, do not answer, or are about to fail. Pure.
+public final class NodeProblems {
+  private static final double MEMORY_SHARE_MAX = 0.95;
+
+  /// A node renews its certificate long before only 1/CERTIFICATE_PARTS of its lifetime is left.
+  private static final int CERTIFICATE_PARTS = 10;
+
+  private static final String DOCTOR = "Run \"skein doctor\" there.";
+
+  private NodeProblems() {}
+
+  public static List<Problem> of(Observation seen) {
+    return seen.state().nodes().values().stream()
+        .flatMap(node -> (NodeStates.isDown(node) ? down(node) : ofLive(seen, node)).stream())
+        .toList();
+  }
+
+  /// A drained worker that went down is no problem.
+  private static List<Problem> down(Node node) {
+    if (!node.hasManagerStatus()
+        && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+      return List.of();
+    }
+    var name = NodeNames.of(node);
+    var why = node.getStatus().getMessage();
+    var cause = "Node %s is down%s.".formatted(name, why.isEmpty() ? "" : ": " + why);
+    var repair =
+        "Start its daemon, and run \"skein doctor\" there. If it is gone for good, run %s\"skein node rm %s\"."
+            .formatted(
+                node.hasManagerStatus() ? "\"skein node demote " + name + "\" and " : "", name);
+    return List.of(Problems.failing(PROBLEM_TYPE_NODE_DOWN, "node", name, cause, repair).build());
+  }
+
+  private static List<Problem> ofLive(Observation seen, Node node) {
+    var name = NodeNames.of(node);
+    var found = new ArrayList<Problem>();
+    if (seen.isUnreachable(node)) {
+      var cause = "Manager " + name + " does not answer the leader.";
+      found.add(problem(PROBLEM_TYPE_MANAGER_UNREACHABLE, name, cause, DOCTOR));
+    }
+    if (!node.getManagerProblem().isEmpty()) {
+      var cause = "Node %s is not a manager yet: %s.".formatted(name, node.getManagerProblem());
+      found.add(problem(PROBLEM_TYPE_PROMOTION_STUCK, name, cause, DOCTOR));
+    }
+    var report = seen.stats().get(node.getId());
+    var memory = node.getDescription().getResources().getMemoryBytes();
+    if (report != null
+        && memory > 0
+        && report.getNode().getMemoryBytes() > memory * MEMORY_SHARE_MAX) {
+      var cause = "Node " + name + " is nearly out of memory.";
+      var repair = "See \"skein node top " + name + "\".";
+      found.add(problem(PROBLEM_TYPE_NODE_MEMORY, name, cause, repair));
+    }
+    var cluster = seen.state().cluster();
+    if (cluster != null && node.hasCertificateExpiresAt()) {
+      var end = Times.instant(node.getCertificateExpiresAt()).truncatedTo(ChronoUnit.SECONDS);
+      var notice =
+          Math.min(
+              Defaults.nodeCertificateExpiry(cluster).toSeconds() / CERTIFICATE_PARTS,
+              Defaults.NODE_CERTIFICATE_EXPIRY_MIN.toSeconds());
+      if (seen.now().plusSeconds(notice).isAfter(end)) {
+        var cause =
+            "The certificate of node %s is not renewed, and ends at %s.".formatted(name, end);
+        found.add(problem(PROBLEM_TYPE_NODE_CERTIFICATE, name, cause, DOCTOR));
+      }
+    }
+    return found;
+  }
+
+  private static Problem problem(ProblemType type, String name, String cause, String repair) {
+    return Problems.degraded(type, "node", name, cause, repair).build();
+  }
+}

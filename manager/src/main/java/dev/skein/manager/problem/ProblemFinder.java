@@ -1,0 +1,95 @@
+package dev.skein.manager.problem;
+
+import dev.skein.manager.member.query.QuorumProblems;
+import dev.skein.manager.node.query.NodeProblems;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.ProblemRecords;
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AlertMute;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.function.Function;
+
+/// Derives the one list of problems. Causes come before what follows from them, and the worst come
+/// first. Pure.
+public final class ProblemFinder {
+  private static final List<Function<Observation, List<Problem>>> FINDERS =
+      List.of(
+          NodeProblems::of, // One finder on each line.
+          QuorumProblems::of);
+
+  private ProblemFinder() {}
+
+  /// Returns the problems, as if they were seen for the first time.
+  public static List<Problem> of(Observation seen) {
+    return after(List.of(), seen, List.of());
+  }
+
+  /// Returns the problems that follow an earlier list.
+  ///
+  /// @param earlier its problems keep their beginnings
+  /// @param assumed problems that are listed although no finder finds them
+  public static List<Problem> after(
+      List<Problem> earlier, Observation seen, List<Problem> assumed) {
+    var found = new ArrayList<Problem>();
+    FINDERS.forEach(finder -> found.addAll(finder.apply(seen)));
+    found.addAll(assumed);
+    var before = new HashMap<String, Problem>();
+    earlier.forEach(each -> before.put(each.getId(), each));
+    found.replaceAll(each -> begun(each, before.getOrDefault(each.getId(), each), seen.now()));
+    return muted(ProblemCauses.linked(found), seen.state(), seen.now());
+  }
+
+  private static Problem begun(Problem problem, Problem first, Instant now) {
+    var isKnown = first.hasSince() && !Times.instant(first.getSince()).isAfter(now);
+    return problem.toBuilder().setSince(isKnown ? first.getSince() : Times.timestamp(now)).build();
+  }
+
+  /// Returns what a manager without a leader knows: the loss of the quorum, and the stored list.
+  ///
+  /// @param nodeId this manager's
+  /// @param since when it lost the leader
+  public static List<Problem> withoutQuorum(
+      ClusterState state, String nodeId, Instant since, Instant now) {
+    var problems = new ArrayList<>(List.of(QuorumProblems.lost(state, nodeId, since)));
+    ProblemRecords.stored(state).stream()
+        .filter(each -> each.getType() != ProblemType.PROBLEM_TYPE_QUORUM_WITHOUT_RESERVE)
+        .forEach(problems::add);
+    return muted(problems, state, now);
+  }
+
+  /// A mute of a cause also covers what follows from it.
+  private static List<Problem> muted(List<Problem> problems, ClusterState state, Instant now) {
+    var cluster = state.cluster();
+    var mutes = cluster == null ? List.<AlertMute>of() : cluster.getAlertMutesList();
+    var byId = new HashMap<String, Problem>();
+    problems.forEach(each -> byId.put(each.getId(), each));
+    var result = new ArrayList<Problem>();
+    for (var problem : problems) {
+      var cause = byId.getOrDefault(problem.getCausedBy(), problem);
+      var shown = problem.toBuilder();
+      mutes.stream()
+          .filter(mute -> covers(mute.getSubject(), problem) || covers(mute.getSubject(), cause))
+          .map(AlertMute::getUntil)
+          .filter(until -> Times.instant(until).isAfter(now))
+          .max(Times::compare)
+          .ifPresent(shown::setMutedUntil);
+      result.add(shown.build());
+    }
+    return List.copyOf(result);
+  }
+
+  private static boolean covers(String subject, Problem problem) {
+    return subject.isEmpty()
+        || subject.equals(problem.getId())
+        || subject.equals(problem.getName())
+        || subject.equals(problem.getService())
+        || subject.equals(Problems.word(problem.getType()));
+  }
+}

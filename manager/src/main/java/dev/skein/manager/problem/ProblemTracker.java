@@ -1,0 +1,192 @@
+package dev.skein.manager.problem;
+
+import dev.skein.manager.leader.LeaderThread;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.ProblemRecords;
+import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.model.NodeStates;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Problem;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.ratis.PeerStatus;
+import io.grpc.StatusException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Keeps the leader's list of problems up to date, and stores it. Thread-safe.
+public final class ProblemTracker extends LeaderThread {
+  private static final Logger LOG = LoggerFactory.getLogger(ProblemTracker.class);
+
+  /// The tracker looks this often while the state changes. A caller's list is never older.
+  private static final Duration PERIOD = Duration.ofSeconds(1);
+
+  /// The tracker looks at least this often, since reports and time also bring problems.
+  private static final Duration PERIOD_MAX = Duration.ofSeconds(5);
+
+  /// Within these periods, the tracker rests this many times as long as its last look took.
+  private static final int REST_FACTOR = 100;
+
+  /// A new leader knows after this time which managers answer.
+  private static final Duration SETTLING_MIN = Duration.ofSeconds(5);
+
+  /// A new leader waits this long for the reports of all nodes.
+  private static final Duration SETTLING_MAX = Duration.ofSeconds(30);
+
+  private final ClusterStore store;
+  private final Supplier<Map<String, NodeStats>> stats;
+  private final Supplier<List<PeerStatus>> peers;
+  private final InstantSource clock;
+  private final LongSupplier nanoTime;
+
+  /// Null while this manager does not lead.
+  private @Nullable Look last;
+
+  /// @param index of the state
+  /// @param firstNanos when this leader looked for the first time
+  private record Look(
+      List<Problem> problems,
+      long index,
+      boolean isSettled,
+      long firstNanos,
+      long endNanos,
+      long costNanos) {}
+
+  /// @param stats gives the nodes' fresh reports
+  public ProblemTracker(
+      ClusterStore store,
+      Supplier<Map<String, NodeStats>> stats,
+      Supplier<List<PeerStatus>> peers,
+      InstantSource clock,
+      LongSupplier nanoTime) {
+    super("problem-tracker");
+    this.store = store;
+    this.stats = stats;
+    this.peers = peers;
+    this.clock = clock;
+    this.nanoTime = nanoTime;
+  }
+
+  /// Returns the latest list, which is a few seconds old at most. It is cheap. Only for the leader.
+  public synchronized List<Problem> current() {
+    return last == null ? fresh(store.state()) : last.problems;
+  }
+
+  /// Returns a list that is not older than a state that the caller has read. Only for the leader.
+  public synchronized List<Problem> fresh(ClusterState read) {
+    if (last == null) {
+      return look(null).problems;
+    }
+    if (last.index < read.index() || nanoTime.getAsLong() - last.endNanos >= PERIOD.toNanos()) {
+      last = look(last);
+    }
+    return last.problems;
+  }
+
+  /// Whether this leader has had time to hear from the nodes and managers. Until then, the list
+  /// keeps the stored problems that only their reports can confirm or end.
+  public synchronized boolean isSettled() {
+    return last != null && last.isSettled;
+  }
+
+  @Override
+  protected void run() throws InterruptedException {
+    forget();
+    try {
+      do {
+        try {
+          step();
+        } catch (StatusException e) {
+          LOG.debug("the list of problems is stored in the next round: {}", e.getMessage());
+        } catch (RuntimeException bug) {
+          // One finder's bug must not end the search for good.
+          LOG.error("the search for problems has failed", bug);
+          var _ = pause(SETTLING_MAX);
+        }
+      } while (pause(PERIOD));
+    } finally {
+      forget();
+    }
+  }
+
+  private synchronized void forget() {
+    last = null;
+  }
+
+  /// Looks if that is due, and stores the list if it has changed.
+  void step() throws StatusException, InterruptedException {
+    var look = lookIfDue();
+    var now = clock.instant();
+    var change = look.isSettled ? ProblemRecords.change(store.state(), look.problems, now) : null;
+    if (change != null) {
+      var _ = UnaryResponse.await(store.propose(ChangeSets.of(now, change)));
+    }
+  }
+
+  /// Returns the latest look, also if a caller has made it.
+  private synchronized Look lookIfDue() {
+    if (last != null && last.isSettled) {
+      var rested = nanoTime.getAsLong() - last.endNanos;
+      var hasChanged = last.index != store.state().index();
+      if (rested < PERIOD_MAX.toNanos()
+          && !(hasChanged && rested >= last.costNanos * REST_FACTOR)) {
+        return last;
+      }
+    }
+    last = look(last);
+    return last;
+  }
+
+  private Look look(@Nullable Look before) {
+    var start = nanoTime.getAsLong();
+    var first = before == null ? start : before.firstNanos;
+    var seen = new Observation(store.state(), stats.get(), peers.get(), clock.instant());
+    var wasSettled = before != null && before.isSettled;
+    var isSettled = wasSettled || hasHeardAll(seen, Duration.ofNanos(start - first));
+    var stored = wasSettled ? List.<Problem>of() : ProblemRecords.stored(seen.state());
+    var earlier = new ArrayList<>(stored);
+    if (before != null) {
+      earlier.addAll(before.problems);
+    }
+    var assumed = stored.stream().filter(each -> !isSettled && needsReports(each)).toList();
+    var problems = ProblemFinder.after(earlier, seen, assumed);
+    var end = nanoTime.getAsLong();
+    return new Look(problems, seen.state().index(), isSettled, first, end, end - start);
+  }
+
+  private static boolean hasHeardAll(Observation seen, Duration led) {
+    return led.compareTo(SETTLING_MAX) >= 0
+        || (led.compareTo(SETTLING_MIN) >= 0
+            && seen.state().nodes().values().stream()
+                .allMatch(
+                    node -> NodeStates.isDown(node) || seen.stats().containsKey(node.getId())));
+  }
+
+  private static boolean needsReports(Problem problem) {
+    return switch (problem.getType()) {
+      case PROBLEM_TYPE_TWO_MANAGERS,
+          PROBLEM_TYPE_UPGRADE_STOPPED,
+          PROBLEM_TYPE_NODE_DOWN,
+          PROBLEM_TYPE_REPLICAS_FAILING,
+          PROBLEM_TYPE_UPDATE_FAILED,
+          PROBLEM_TYPE_DEPLOYMENT_FAILED,
+          PROBLEM_TYPE_JOB_FAILED,
+          PROBLEM_TYPE_BACKUP_FAILED,
+          PROBLEM_TYPE_BACKUP_MISSING,
+          PROBLEM_TYPE_REPOSITORY_FAILING,
+          PROBLEM_TYPE_VOLUME_JOB_STUCK,
+          PROBLEM_TYPE_CHANNEL_FAILING ->
+          false;
+      default -> true;
+    };
+  }
+}

@@ -1,0 +1,82 @@
+package dev.skein.manager.problem.state;
+
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemRecord;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Reads and writes the stored list of problems. Pure.
+public final class ProblemRecords {
+  /// A problem is stored when it has lasted this long.
+  static final Duration LASTING = Duration.ofSeconds(5);
+
+  /// The least time between two writes.
+  static final Duration PAUSE = Duration.ofSeconds(10);
+
+  /// The list is cut at this size. Causes come first, so they are the last to be left out.
+  static final int BYTES_MAX = 128 << 10;
+
+  private static final String ID = "problems";
+
+  private ProblemRecords() {}
+
+  /// Returns the list that a leader has last stored. Its texts are those of that time.
+  public static List<Problem> stored(ClusterState state) {
+    var record = state.objects(Kinds.PROBLEM_RECORD).get(ID);
+    return record == null ? List.of() : record.getProblemsList();
+  }
+
+  /// Returns the change that stores the lasting problems, or null if no write is due. A new text or
+  /// condition alone causes no write.
+  public static @Nullable Change change(ClusterState state, List<Problem> problems, Instant now) {
+    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+      return null;
+    }
+    var lasting = new ArrayList<Problem>();
+    var bytes = 0;
+    for (var problem : problems) {
+      if (!isWithin(LASTING, Times.instant(problem.getSince()), now)) {
+        bytes += problem.getSerializedSize();
+        if (bytes <= BYTES_MAX) {
+          lasting.add(problem.toBuilder().clearMutedUntil().build());
+        }
+      }
+    }
+    if (outline(lasting).equals(outline(stored(state)))) {
+      return null;
+    }
+    var record = state.objects(Kinds.PROBLEM_RECORD).get(ID);
+    if (record == null) {
+      var first = ProblemRecord.newBuilder().setId(ID).addAllProblems(lasting);
+      return ChangeSets.create(Kinds.PROBLEM_RECORD, first.build());
+    }
+    return isWithin(PAUSE, Times.instant(record.getUpdatedAt()), now)
+        ? null
+        : ChangeSets.update(
+            Kinds.PROBLEM_RECORD,
+            record.toBuilder().clearProblems().addAllProblems(lasting).build());
+  }
+
+  /// A time that is far ahead comes from a wrong clock, and delays nothing.
+  private static boolean isWithin(Duration length, Instant then, Instant now) {
+    return Duration.between(then, now).abs().compareTo(length) < 0;
+  }
+
+  private static Set<List<?>> outline(List<Problem> problems) {
+    return problems.stream()
+        .map(each -> List.of(each.getId(), each.getCausedBy(), each.getSince()))
+        .collect(Collectors.toSet());
+  }
+}

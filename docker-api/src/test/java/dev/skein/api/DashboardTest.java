@@ -13,6 +13,7 @@ import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.proto.v1.Cluster;
@@ -39,6 +40,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.zip.GZIPInputStream;
@@ -81,6 +83,7 @@ class DashboardTest {
             events,
             (_, observer) -> observer.onError(Status.UNIMPLEMENTED.asException()),
             new ClusterStats(CLOCK),
+            new ProblemTracker(store, Map::of, List::of, CLOCK, System::nanoTime),
             new IdSource(new Random(3)),
             CLOCK,
             Thread::startVirtualThread);

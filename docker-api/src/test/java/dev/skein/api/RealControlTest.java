@@ -11,6 +11,7 @@ import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.Principals;
@@ -46,6 +47,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
@@ -87,6 +89,7 @@ class RealControlTest {
                 observer.onError(
                     Status.UNIMPLEMENTED.withDescription("no logs here").asException()),
             new ClusterStats(InstantSource.system()),
+            new ProblemTracker(store, Map::of, List::of, InstantSource.system(), System::nanoTime),
             new IdSource(new Random(3)),
             InstantSource.system(),
             task -> Thread.ofVirtual().start(task));

@@ -56,6 +56,7 @@ class RolesTest {
       capacity.report     | 200 403     403     200
       capacity.report     | 200 403     403     200 | ?service=$S_web
       capacity.plan       | 200 403     403     200
+      problem.list        | 200 200     200     200
       route.list          | 200 200     200     200
       route.ca            | 200 200     200     200
       service.list        | 200 200     200     200 | ?status=1

@@ -24,6 +24,7 @@ import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.plan.loop.ControlLoop;
 import dev.skein.manager.plan.loop.LoopMetrics;
 import dev.skein.manager.plan.loop.Planners;
+import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.session.exec.ExecBroker;
@@ -144,6 +145,7 @@ final class TwoStacks implements AutoCloseable {
             new CopyNodeSelector(new VolumeQueries(none, new IdSource(new Random(1)))));
     execs.begin();
     var questions = new VolumeQueries((_, _) -> CompletableFuture.completedFuture(false), ids);
+    var problems = new ProblemTracker(store, stats::fresh, List::of, clock, System::nanoTime);
     return List.of(
         new ControlService(
             store,
@@ -153,12 +155,13 @@ final class TwoStacks implements AutoCloseable {
             events,
             logs::logs,
             stats,
+            problems,
             ids,
             clock,
             Thread::startVirtualThread),
         execs,
         new ClusterVolumeService(store, mutations, questions, Map::of, ids, clock),
-        new DashboardService(store, List::of, events, stats, clock),
+        new DashboardService(store, List::of, events, stats, problems, clock),
         new UsageService(store, usage, clock),
         new CapacityService(store, usage, questions, mutations, ids, clock),
         new ImageRecordsService(store, mutations, clock),

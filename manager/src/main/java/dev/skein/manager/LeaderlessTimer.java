@@ -5,7 +5,8 @@ import java.time.Instant;
 import java.time.InstantSource;
 import org.jspecify.annotations.Nullable;
 
-/// Measures how long the cluster has had no leader, as far as this manager knows. Not thread-safe.
+/// Measures how long the cluster has had no leader, as far as this manager knows. Only Raft's event
+/// thread changes it.
 ///
 /// After a long absence, nodes look for a leader less often. They are alive, so the next leader has
 /// to wait longer for them than after a usual election.
@@ -15,14 +16,16 @@ final class LeaderlessTimer {
   static final Duration LONG = Duration.ofSeconds(5);
 
   private final InstantSource clock;
+  private final Instant startedAt;
 
   /// The start of the leaderless period, or null. A manager that just started may have been off for
   /// years.
-  private @Nullable Instant since = Instant.MIN;
+  private volatile @Nullable Instant since = Instant.MIN;
 
   /// @param clock never jumps
   LeaderlessTimer(InstantSource clock) {
     this.clock = clock;
+    this.startedAt = clock.instant();
   }
 
   /// Records that there is no leader. A leaderless period in progress keeps its start time.
@@ -35,6 +38,14 @@ final class LeaderlessTimer {
   /// Records that there is a leader.
   void end() {
     since = null;
+  }
+
+  /// Returns how long this process has been without a leader; zero while there is one.
+  Duration length() {
+    var from = since;
+    return from == null
+        ? Duration.ZERO
+        : Duration.between(from.isBefore(startedAt) ? startedAt : from, clock.instant());
   }
 
   boolean isLong() {

@@ -1,6 +1,7 @@
 package dev.skein.manager;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.access.token.TokenSweeper;
 import dev.skein.manager.admission.Admission;
@@ -28,7 +29,9 @@ import dev.skein.manager.member.RaftMetrics;
 import dev.skein.manager.plan.loop.ControlLoop;
 import dev.skein.manager.plan.loop.LoopMetrics;
 import dev.skein.manager.plan.loop.Planners;
+import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.ProblemTracker;
+import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.support.DoctorReportBroker;
@@ -56,6 +59,7 @@ import dev.skein.metrics.Metrics;
 import dev.skein.model.OutboundProxies;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.ProblemList;
 import dev.skein.proto.v1.ReportRequest;
 import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.ClusterStore;
@@ -131,7 +135,6 @@ public final class ManagerNode implements AutoCloseable {
   private final List<LeaderRoutine> duties;
   private final List<BindableService> services;
 
-  /// Used only on Raft's event thread.
   private final LeaderlessTimer leaderAbsence;
 
   private @Nullable Server remote;
@@ -205,7 +208,7 @@ public final class ManagerNode implements AutoCloseable {
             new Autoscaler(store, mutations, stats, config.steadyClock()));
     var reports = new DoctorReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);
     var images = new ImageRecordsService(store, mutations, config.clock());
-    views = new DashboardService(store, raft::peers, events, stats, config.clock());
+    views = new DashboardService(store, raft::peers, events, stats, problems, config.clock());
     this.services =
         List.of(
             images,
@@ -240,6 +243,7 @@ public final class ManagerNode implements AutoCloseable {
                 events,
                 logs::logs,
                 stats,
+                problems,
                 ids,
                 config.clock(),
                 calls));
@@ -327,7 +331,21 @@ public final class ManagerNode implements AutoCloseable {
     dispatcher.report(metrics);
     if (raft.isLeader()) {
       ClusterMetrics.report(metrics, store.state(), config.clock().instant());
+      ClusterMetrics.problems(metrics, problems.current());
     }
+  }
+
+  /// Returns the lost quorum and the stored problems, as the current caller may see them. Returns
+  /// null unless this manager has had no leader for longer than an election takes.
+  public @Nullable ProblemList problemsWithoutQuorum() {
+    var length = leaderAbsence.length();
+    if (length.compareTo(LeaderlessTimer.LONG) < 0) {
+      return null;
+    }
+    var scope = ReadScope.current(store.state());
+    var now = config.clock().instant();
+    var all = ProblemFinder.withoutQuorum(scope.state(), config.nodeId(), now.minus(length), now);
+    return Problems.list(scope.shown(all));
   }
 
   /// A channel to the current leader.

@@ -4,6 +4,7 @@ import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.NodeImages;
+import dev.skein.manager.ManagerNode;
 import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.node.backup.RepositoryRestore;
@@ -18,6 +19,7 @@ import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.ProblemList;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
@@ -108,10 +110,20 @@ final class LocalNodeApi implements LocalNode {
     return node.apiPort().problem();
   }
 
+  @Override
+  public @Nullable ProblemList problemsWithoutQuorum() {
+    var manager = manager();
+    return manager == null ? null : manager.problemsWithoutQuorum();
+  }
+
   private @Nullable ClusterStore store() {
-    var present = node.member();
-    var manager = present == null ? null : present.manager().running();
+    var manager = manager();
     return manager == null ? null : manager.store();
+  }
+
+  private @Nullable ManagerNode manager() {
+    var present = node.member();
+    return present == null ? null : present.manager().running();
   }
 
   @Override

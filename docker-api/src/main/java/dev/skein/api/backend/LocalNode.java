@@ -9,6 +9,7 @@ import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.ProblemList;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterBackup;
@@ -102,6 +103,12 @@ public interface LocalNode {
   /// A directory on a disk, for temporary files of any size.
   Path scratchDirectory();
 
+  /// The lost quorum and the stored problems, as the current caller may see them. Null unless this
+  /// node is a manager that has had no leader for some seconds.
+  default @Nullable ProblemList problemsWithoutQuorum() {
+    return null;
+  }
+
   /// Checks this node and its swarm.
   NodeDiagnostics support();
 
@@ -130,8 +137,7 @@ public interface LocalNode {
   void join(JoinRequest request) throws InterruptedException;
 
   /// Makes this node the only manager of a backup's swarm and returns its node id. 503 if it is
-  /// already a member, 409 if a
-  /// manager of that swarm still runs.
+  /// already a member, 409 if a manager of that swarm still runs.
   String restore(RestoreRequest request, ClusterBackup backup) throws InterruptedException;
 
   /// Saves a state of this manager and its images in a repository, and returns the snapshot's id.

@@ -31,6 +31,7 @@ import dev.skein.api.endpoint.image.ClusterImageIngest;
 import dev.skein.api.endpoint.image.ImageEndpoints;
 import dev.skein.api.endpoint.image.RegistryEndpoints;
 import dev.skein.api.endpoint.network.NetworkEndpoints;
+import dev.skein.api.endpoint.problem.ProblemEndpoints;
 import dev.skein.api.endpoint.route.RouteEndpoints;
 import dev.skein.api.endpoint.service.ConfigEndpoints;
 import dev.skein.api.endpoint.service.ConvergenceEndpoints;
@@ -101,6 +102,7 @@ public final class OperationTable {
     table.addAll(new ConvergenceEndpoints(client).operations());
     table.addAll(new StackEndpoints(client).operations());
     table.addAll(new RouteEndpoints(client).operations());
+    table.addAll(new ProblemEndpoints(client, node).operations());
     table.addAll(new UpgradeEndpoints(client).operations());
     table.addAll(tasks.operations());
     table.addAll(new ImageEndpoints(node, images, clock).operations());

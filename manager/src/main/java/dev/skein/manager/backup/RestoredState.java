@@ -86,9 +86,9 @@ public final class RestoredState {
   ///
   /// @param cluster from [#cluster]
   /// @param self the new manager. It inherits labels, availability and volume claims from the node
-  ///     whose place it takes. Replicas with a backup setting wait for their former node instead,
-  ///     and for a dropped one, because an empty volume would be backed up over their history.
-  ///     After a restore from a repository, all replicas with volumes wait.
+  ///   whose place it takes. Replicas with a backup setting wait for their former node instead, and
+  ///   for a dropped one, because an empty volume would be backed up over their history. After a
+  ///   restore from a repository, all replicas with volumes wait.
   /// @throws IOException if the state has no room for the new manager
   public static ClusterState of(
       ClusterBackup backup, RestoreRequest request, Cluster cluster, Node self) throws IOException {
@@ -130,6 +130,9 @@ public final class RestoredState {
     UnaryOperator<String> renamed = id -> replacedIds.contains(id) ? self.getId() : id;
     for (var job : backup.state().objects(Kinds.VOLUME_JOB).values()) {
       changes.addChanges(restored(job, renamed, request.getDropNodes(), restoration));
+    }
+    for (var record : backup.state().objects(Kinds.PROBLEM_RECORD).values()) {
+      changes.addChanges(ChangeSets.remove(Kinds.PROBLEM_RECORD, record.getId()));
     }
     changes.addChanges(ChangeSets.create(heir.build())).addChanges(ChangeSets.update(restored));
     var applied = backup.state().apply(restoration.getIndex(), List.of(changes.build()));

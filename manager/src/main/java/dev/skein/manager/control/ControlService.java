@@ -6,13 +6,13 @@ import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.capacity.stats.StatsView;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventFilter;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.query.PagedListing;
 import dev.skein.manager.route.admission.CreateRouteAuthority;
-import dev.skein.manager.route.query.RouteDiagnosis;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.ServerStream;
@@ -125,6 +125,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   private final EventLog events;
   private final BiConsumer<LogsRequest, StreamObserver<LogsResponse>> logs;
   private final ClusterStats stats;
+  private final ProblemTracker problems;
   private final IdSource ids;
   private final InstantSource clock;
   private final Executor streams;
@@ -143,6 +144,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
       EventLog events,
       BiConsumer<LogsRequest, StreamObserver<LogsResponse>> logs,
       ClusterStats stats,
+      ProblemTracker problems,
       IdSource ids,
       InstantSource clock,
       Executor streams) {
@@ -153,6 +155,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     this.events = events;
     this.logs = logs;
     this.stats = stats;
+    this.problems = problems;
     this.ids = ids;
     this.clock = clock;
     this.streams = streams;
@@ -178,12 +181,8 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         () -> {
           var scope = sight();
           var service = ObjectLookup.service(scope, request.getRef());
-          var now = clock.instant();
-          return scope.redacted(
-              service,
-              ServiceExplanation.of(scope.state(), service, now).toBuilder()
-                  .addAllSentences(RouteDiagnosis.sentences(scope.state(), service, now))
-                  .build());
+          var shown = scope.shown(problems.fresh(scope.state()));
+          return ServiceExplanation.shown(scope, service, shown, clock.instant());
         });
   }
 

@@ -2,6 +2,9 @@ package dev.skein.manager.dashboard;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.capacity.stats.ClusterStats;
+import dev.skein.manager.problem.ProblemTracker;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
@@ -12,6 +15,7 @@ import dev.skein.proto.v1.LastKnown;
 import dev.skein.proto.v1.NodeRows;
 import dev.skein.proto.v1.NodeView;
 import dev.skein.proto.v1.Overview;
+import dev.skein.proto.v1.ProblemList;
 import dev.skein.proto.v1.ResourceRows;
 import dev.skein.proto.v1.RevisionView;
 import dev.skein.proto.v1.ServiceRows;
@@ -36,6 +40,7 @@ public final class DashboardService extends ViewsGrpc.ViewsImplBase {
   private final Supplier<List<PeerStatus>> peers;
   private final RecentEvents timeline;
   private final ClusterStats stats;
+  private final ProblemTracker problems;
   private final InstantSource clock;
   private String lastLeader = "";
 
@@ -44,11 +49,13 @@ public final class DashboardService extends ViewsGrpc.ViewsImplBase {
       Supplier<List<PeerStatus>> peers,
       EventLog events,
       ClusterStats stats,
+      ProblemTracker problems,
       InstantSource clock) {
     this.store = store;
     this.peers = peers;
     this.timeline = new RecentEvents(events);
     this.stats = stats;
+    this.problems = problems;
     this.clock = clock;
   }
 
@@ -132,6 +139,11 @@ public final class DashboardService extends ViewsGrpc.ViewsImplBase {
     answer(observer, context -> new NetworkAndStorageViews(context).list(query));
   }
 
+  @Override
+  public void listProblems(ViewQuery query, StreamObserver<ProblemList> observer) {
+    answer(observer, context -> Problems.list(context.problems()));
+  }
+
   @FunctionalInterface
   private interface Work<T> {
     T with(ViewContext context) throws Rejection;
@@ -142,7 +154,8 @@ public final class DashboardService extends ViewsGrpc.ViewsImplBase {
         observer,
         () -> {
           var scope = ReadScope.current(UnaryResponse.await(store.read()));
-          return work.with(new ViewContext(scope, stats.fresh(), peers.get(), clock.instant()));
+          var seen = new Observation(scope.state(), stats.fresh(), peers.get(), clock.instant());
+          return work.with(new ViewContext(scope, seen, () -> problems.fresh(scope.state())));
         });
   }
 }

@@ -11,6 +11,7 @@ import dev.skein.manager.plan.allocate.PortPlanner;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.service.restart.EvictPlanner;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
@@ -80,7 +81,7 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
       }
       var move = moves.get(task.getId());
       if (move != null) {
-        steps.add(move.setTask(new TaskViews(context).name(service, task)).build());
+        steps.add(move.setTask(context.standing(service).name(task)).build());
         continue;
       }
       var filling = SlotHistory.of(after, Slot.of(task)).filling();
@@ -211,7 +212,7 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
   }
 
   private DrainPreview.Step step(Service service, Task task, Task successor) {
-    var step = DrainPreview.Step.newBuilder().setTask(new TaskViews(context).name(service, task));
+    var step = DrainPreview.Step.newBuilder().setTask(context.standing(service).name(task));
     if (task.getSlot() == 0) {
       return step.setCondition(CONDITION_IDLE)
           .setRemark("stops: a global service has no other place for it")

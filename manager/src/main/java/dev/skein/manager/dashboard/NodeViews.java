@@ -1,46 +1,43 @@
 package dev.skein.manager.dashboard;
 
 import static dev.skein.proto.v1.Condition.CONDITION_CHANGING;
-import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
-import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
-import dev.skein.proto.v1.Condition;
-import dev.skein.proto.v1.Load;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRow;
 import dev.skein.proto.v1.NodeRows;
 import dev.skein.proto.v1.NodeView;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.ViewQuery;
-import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// Builds the views of nodes. Their tallies count only the tasks that the caller sees.
 final class NodeViews {
-  private static final double MEMORY_SHARE_MAX = 0.95;
-
-  /// A node renews its certificate long before only 1/CERTIFICATE_PARTS of its lifetime is left.
-  private static final int CERTIFICATE_PARTS = 10;
-
   private final ViewContext context;
   private final Map<String, ConditionCounts> tasks = new HashMap<>();
+  private final Map<String, List<Problem>> problems;
 
   NodeViews(ViewContext context) {
     this.context = context;
+    this.problems =
+        context.problems().stream()
+            .filter(each -> each.getKind().equals("node"))
+            .collect(Collectors.groupingBy(Problem::getName));
     for (var service : context.services().toList()) {
       for (var rated : context.standing(service).tasks) {
         tasks
@@ -134,49 +131,11 @@ final class NodeViews {
         : "ready";
   }
 
-  /// Returns a node's problems, worst first. A drained worker that went down is no problem.
-  List<Problem> problems(Node node) {
-    var name = NodeNames.of(node);
-    if (NodeStates.isDown(node)) {
-      var isPlanned =
-          !node.hasManagerStatus()
-              && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN;
-      var why = node.getStatus().getMessage();
-      var text =
-          "Node %s is down%s. Start its daemon, and run \"skein doctor\" there."
-              .formatted(name, why.isEmpty() ? "" : ": " + why);
-      return isPlanned ? List.of() : List.of(problem(node, CONDITION_FAILING, text));
-    }
-    var texts = new ArrayList<String>();
-    if (node.hasManagerStatus() && context.isUnreachable(node)) {
-      texts.add("Manager " + name + " does not answer the leader. Run \"skein doctor\" there.");
-    }
-    if (!node.getManagerProblem().isEmpty()) {
-      texts.add("Node %s is not a manager yet: %s.".formatted(name, node.getManagerProblem()));
-    }
-    var used = context.load(node).map(Load::getMemoryBytes).orElse(0L);
-    var memory = node.getDescription().getResources().getMemoryBytes();
-    if (memory > 0 && used > memory * MEMORY_SHARE_MAX) {
-      texts.add("Node " + name + " is nearly out of memory. See \"skein node top " + name + "\".");
-    }
-    var cluster = context.state.cluster();
-    if (cluster != null && node.hasCertificateExpiresAt()) {
-      var end = Times.instant(node.getCertificateExpiresAt());
-      var notice =
-          Math.min(
-              Defaults.nodeCertificateExpiry(cluster).toSeconds() / CERTIFICATE_PARTS,
-              Defaults.NODE_CERTIFICATE_EXPIRY_MIN.toSeconds());
-      if (context.now.plusSeconds(notice).isAfter(end)) {
-        texts.add(
-            "The certificate of node %s is not renewed, and ends at %s. Run \"skein doctor\" there."
-                .formatted(name, end));
-      }
-    }
-    return texts.stream().map(text -> problem(node, CONDITION_DEGRADED, text)).toList();
-  }
-
-  private Problem problem(Node node, Condition condition, String text) {
-    return OverviewView.problem(
-        "node", NodeNames.of(node), condition, context.sentence(node, text));
+  /// Returns a node's problems, worst first. A node may have the host name of one that it replaces.
+  private List<Problem> problems(Node node) {
+    return problems.getOrDefault(NodeNames.of(node), List.of()).stream()
+        .filter(it -> NodeStates.isDown(node) || it.getType() != ProblemType.PROBLEM_TYPE_NODE_DOWN)
+        .sorted(Comparator.comparingInt(it -> ConditionCounts.rank(it.getCondition())))
+        .toList();
   }
 }

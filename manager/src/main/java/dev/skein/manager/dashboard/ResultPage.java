@@ -1,6 +1,7 @@
 package dev.skein.manager.dashboard;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;

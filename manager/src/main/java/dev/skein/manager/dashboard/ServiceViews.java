@@ -3,9 +3,9 @@ package dev.skein.manager.dashboard;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 
 import dev.skein.manager.query.ObjectLookup;
-import dev.skein.manager.route.query.RouteDiagnosis;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.query.ServiceCondition;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.service.state.Canary;
 import dev.skein.manager.service.state.ServicePorts;
@@ -26,11 +26,9 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceRow;
 import dev.skein.proto.v1.ServiceRows;
 import dev.skein.proto.v1.ServiceView;
-import dev.skein.proto.v1.SlotExplanation;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.ViewQuery;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -60,7 +58,7 @@ record ServiceViews(ViewContext context) {
     var service = standing.service;
     return new ResultPage.Entry<>(
         service.getSpec().getName(),
-        standing.condition,
+        context.condition(service),
         service.getUpdatedAt(),
         () -> context.load(List.of(service)),
         () -> words(service),
@@ -78,6 +76,7 @@ record ServiceViews(ViewContext context) {
 
   private ServiceRow row(ServiceCondition standing) {
     var service = standing.service;
+    var condition = context.condition(service);
     var row =
         ServiceRow.newBuilder()
             .setId(service.getId())
@@ -87,10 +86,10 @@ record ServiceViews(ViewContext context) {
             .setMode(
                 Mode.of(service.getSpec()).text().replace('-', ' ')
                     + (service.getStopped() ? " (stopped)" : ""))
-            .setCondition(standing.condition)
+            .setCondition(condition)
             .setRunningTasks(standing.running())
             .setWantedTasks(standing.wanted)
-            .setSummary(standing.condition == CONDITION_HEALTHY ? "" : reason(standing))
+            .setSummary(condition == CONDITION_HEALTHY ? "" : reason(service))
             .addAllAddresses(addresses(service).limit(ADDRESSES_MAX).toList())
             .setUpdatedAt(service.getUpdatedAt());
     context.load(List.of(service)).ifPresent(row::setLoad);
@@ -130,29 +129,14 @@ record ServiceViews(ViewContext context) {
     return where + ":" + port.getPublishedPort() + "->" + target;
   }
 
-  /// Returns the sentence of the service's explanation that best says why it is not healthy.
-  String reason(ServiceCondition standing) {
-    var service = standing.service;
-    var explained = ServiceExplanation.withoutRefusals(context.state, service, context.now);
-    var worst =
-        standing.tasks.stream()
-            .filter(
-                rated ->
-                    ConditionCounts.isBad(rated.condition()) && !UpdateStates.isPaused(service))
-            .min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition())))
-            .map(ServiceCondition.Rated::task);
-    var text = explained.getSentences(Math.min(1, explained.getSentencesCount() - 1));
-    if (worst.isPresent()) {
-      var restart = new TaskViews(context).restart(standing, worst.get());
-      text =
-          restart.isEmpty()
-              ? explained.getSlotsList().stream()
-                  .filter(slot -> slot.getTaskId().equals(worst.get().getId()))
-                  .map(SlotExplanation::getSentence)
-                  .findAny()
-                  .orElse(explained.getSentences(0))
-              : new TaskViews(context).name(service, worst.get()) + " " + restart + ".";
+  /// Returns the sentence that best says why the service is not healthy.
+  private String reason(Service service) {
+    var problem = context.impairment(service);
+    if (problem.isPresent() && !UpdateStates.isPaused(service)) {
+      return problem.get().getCause();
     }
+    var explained = ServiceExplanation.withoutRefusals(context.state, service, context.now);
+    var text = explained.getSentences(Math.min(1, explained.getSentencesCount() - 1));
     return context.sentence(service, text);
   }
 
@@ -196,8 +180,9 @@ record ServiceViews(ViewContext context) {
 
   /// Most waiting slots are refused for the same reasons, so only the first slot lists them.
   private ExplainServiceResponse explanation(Service service) {
-    var answer = ServiceExplanation.of(context.state, service, context.now).toBuilder();
-    answer.addAllSentences(RouteDiagnosis.sentences(context.state, service, context.now));
+    var answer =
+        ServiceExplanation.shown(context.scope, service, context.problems(service), context.now)
+            .toBuilder();
     var isListed = false;
     for (var slot : answer.getSlotsBuilderList()) {
       var refusals = slot.getRefusalsList().stream().limit(isListed ? 0 : REFUSALS_MAX).toList();
@@ -206,7 +191,7 @@ record ServiceViews(ViewContext context) {
           .setSentence(ViewText.timeless(slot.getSentence()));
       isListed |= !refusals.isEmpty();
     }
-    return context.scope.redacted(service, answer.build());
+    return answer.build();
   }
 
   Rollout rollout(ServiceCondition standing) {

@@ -6,6 +6,7 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
+import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.RevisionDiff;
 import dev.skein.manager.stack.StackViews;
@@ -33,6 +34,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -79,7 +81,7 @@ record StackSummaries(ViewContext context) {
     var conditions = new ConditionCounts();
     for (var service : services) {
       var standing = context.standing(service);
-      conditions.add(standing.condition);
+      conditions.add(context.condition(service));
       row.setRunningTasks(row.getRunningTasks() + standing.running());
       row.setWantedTasks(row.getWantedTasks() + standing.wanted);
       updated =
@@ -123,6 +125,14 @@ record StackSummaries(ViewContext context) {
             .setStack(entry(name, services).row().get())
             .addAllRoutes(new ServiceViews(context).routes(services))
             .addAllEvents(timeline.ofStack(context, name));
+    var names = services.stream().map(each -> each.getSpec().getName()).collect(Collectors.toSet());
+    context.problems().stream()
+        .filter(
+            it ->
+                names.contains(it.getService())
+                    || (it.getKind().equals("stack") && it.getName().equals(name)))
+        .limit(OverviewView.PROBLEMS_MAX)
+        .forEach(view::addProblems);
     if (stack != null) {
       view.setStatus(status(stack));
       view.addAllRevisions(StackViews.history(context.scope, name).getRevisionsList().reversed());

@@ -3,6 +3,7 @@ package dev.skein.manager.dashboard;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.query.ServiceCondition;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -55,19 +56,12 @@ record TaskViews(ViewContext context) {
 
   private ResultPage.Entry<TaskRow> entry(ServiceCondition standing, Task task) {
     return new ResultPage.Entry<>(
-        name(standing.service, task),
+        standing.name(task),
         standing.conditionOf(task),
         task.getStatus().getTimestamp(),
         () -> context.load(Stream.of(task)),
         () -> Stream.of(task.getId(), context.nodeName(task.getNodeId()), image(standing, task)),
         () -> row(standing, task));
-  }
-
-  /// Returns a task's name: `web.3`, or `agent.HOSTNAME` in a global service.
-  String name(Service service, Task task) {
-    var place =
-        task.getSlot() == 0 ? context.nodeName(task.getNodeId()) : Integer.toString(task.getSlot());
-    return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
   }
 
   private String image(ServiceCondition standing, Task task) {
@@ -78,7 +72,7 @@ record TaskViews(ViewContext context) {
     var row =
         TaskRow.newBuilder()
             .setId(task.getId())
-            .setName(name(standing.service, task))
+            .setName(standing.name(task))
             .setService(standing.service.getSpec().getName())
             .setNode(context.nodeName(task.getNodeId()))
             .setNodeId(task.getNodeId())
@@ -117,24 +111,6 @@ record TaskViews(ViewContext context) {
     if (context.now.isBefore(Times.instant(task.getFrozenUntil()))) {
       return "is frozen for a backup";
     }
-    return status.getErr().isEmpty() ? restart(standing, task) : status.getErr();
-  }
-
-  /// Returns the text after the name of a task whose only problem is its predecessor's crash, or an
-  /// empty string. The text stays the same while the task waits, starts and runs, so that a crash
-  /// loop is readable.
-  String restart(ServiceCondition standing, Task task) {
-    var crashed = standing.crashBefore(task);
-    if (crashed == null
-        || !task.getStatus().getErr().isEmpty()
-        || context.isLost(task)
-        || !ConditionCounts.isBad(standing.conditionOf(task))) {
-      return "";
-    }
-    var error = JobRuns.isComplete(crashed) ? "exit code 0" : crashed.getStatus().getErr();
-    return (task.getRestarts() == 1
-            ? "was restarted"
-            : "was restarted " + task.getRestarts() + " times")
-        + (error.isEmpty() ? "" : "; the task before it ended: " + error);
+    return status.getErr().isEmpty() ? standing.restart(task) : status.getErr();
   }
 }

@@ -3,30 +3,38 @@ package dev.skein.manager.dashboard;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.problem.state.ConditionCounts;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.query.ServiceCondition;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Load;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.proto.v1.ViewQuery;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.ratis.PeerStatus;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// The data for one response, as one caller may see it. Each part is computed at most once, on
 /// first use. Owned by one thread.
@@ -35,24 +43,52 @@ final class ViewContext {
   final ClusterState state;
   final Instant now;
 
-  private final Map<String, NodeStats> stats;
-  private final List<PeerStatus> peers;
-  private final Set<String> liveNodes = new HashSet<>();
+  private final Observation seen;
+  private final Supplier<List<Problem>> allProblems;
+  private @Nullable List<Problem> problems;
+  private @Nullable Map<String, List<Problem>> problemsByService;
   private final Map<String, ServiceCondition> standings = new HashMap<>();
   private final Map<String, Map<String, TaskStats>> tasksByNode = new HashMap<>();
 
-  /// @param stats the nodes' fresh reports, by node id
-  ViewContext(ReadScope scope, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
+  /// @param seen of the scope's state
+  /// @param allProblems gives the list of problems, as an admin sees it
+  ViewContext(ReadScope scope, Observation seen, Supplier<List<Problem>> allProblems) {
     this.scope = scope;
     this.state = scope.state();
-    this.stats = stats;
-    this.peers = peers;
-    this.now = now;
-    for (var node : state.nodes().values()) {
-      if (!NodeStates.isDown(node)) {
-        liveNodes.add(node.getId());
-      }
+    this.now = seen.now();
+    this.seen = seen;
+    this.allProblems = allProblems;
+  }
+
+  /// Returns the problems that the caller may see.
+  List<Problem> problems() {
+    if (problems == null) {
+      problems = scope.shown(allProblems.get());
     }
+    return problems;
+  }
+
+  List<Problem> problems(Service service) {
+    if (problemsByService == null) {
+      problemsByService = problems().stream().collect(Collectors.groupingBy(Problem::getService));
+    }
+    return problemsByService.getOrDefault(service.getSpec().getName(), List.of());
+  }
+
+  /// Returns the problem that keeps the service from serving as it should, the worst first.
+  Optional<Problem> impairment(Service service) {
+    return problems(service).stream()
+        .filter(Problems::impairsService)
+        .min(Comparator.comparingInt(each -> ConditionCounts.rank(each.getCondition())));
+  }
+
+  /// Returns the condition of the service's tasks, or of its problems if that is worse.
+  Condition condition(Service service) {
+    var own = standing(service).condition;
+    return impairment(service)
+        .map(Problem::getCondition)
+        .filter(other -> ConditionCounts.rank(other) < ConditionCounts.rank(own))
+        .orElse(own);
   }
 
   /// Returns the services, without those that are being removed.
@@ -75,12 +111,12 @@ final class ViewContext {
   }
 
   ServiceCondition standing(Service service) {
-    return standings.computeIfAbsent(service.getId(), _ -> new ServiceCondition(this, service));
+    return standings.computeIfAbsent(
+        service.getId(), _ -> new ServiceCondition(state, service, now));
   }
 
-  /// As [SlotHistory#isLost], without a search in the state for each task.
   boolean isLost(Task task) {
-    return !task.getNodeId().isEmpty() && !liveNodes.contains(task.getNodeId());
+    return SlotHistory.isLost(task, state);
   }
 
   /// Returns the node's name, or an empty string for no node.
@@ -90,16 +126,11 @@ final class ViewContext {
   }
 
   boolean leads(Node node) {
-    return peers(node).anyMatch(PeerStatus::leader);
+    return seen.leads(node);
   }
 
   boolean isUnreachable(Node node) {
-    return peers(node).anyMatch(peer -> Boolean.FALSE.equals(peer.reachable()));
-  }
-
-  private Stream<PeerStatus> peers(Node node) {
-    var raftId = node.getManagerStatus().getRaftId();
-    return peers.stream().filter(peer -> peer.member().id().equals(raftId));
+    return seen.isUnreachable(node);
   }
 
   /// Prepares one of Skein's sentences about a service, a task or a stack for a response.
@@ -110,7 +141,7 @@ final class ViewContext {
   // ---- Loads, which are empty without a fresh report
 
   Optional<Load> load(Node node) {
-    return Optional.ofNullable(NodeStates.isDown(node) ? null : stats.get(node.getId()))
+    return Optional.ofNullable(NodeStates.isDown(node) ? null : seen.stats().get(node.getId()))
         .map(report -> load(report.getNode().getNanoCpus(), report.getNode().getMemoryBytes()));
   }
 
@@ -133,7 +164,7 @@ final class ViewContext {
 
   private Map<String, TaskStats> reportedBy(String nodeId) {
     var tasks = new HashMap<String, TaskStats>();
-    var report = stats.getOrDefault(nodeId, NodeStats.getDefaultInstance());
+    var report = seen.stats().getOrDefault(nodeId, NodeStats.getDefaultInstance());
     report.getTasksList().forEach(task -> tasks.put(task.getTaskId(), task));
     return tasks;
   }

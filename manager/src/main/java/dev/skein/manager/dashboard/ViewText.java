@@ -1,14 +1,12 @@
 package dev.skein.manager.dashboard;
 
+import dev.skein.manager.problem.state.Problems;
 import java.util.Collection;
-import java.util.regex.Pattern;
 
 /// The texts of views.
 final class ViewText {
   /// The maximum length of a text or a value in a response.
   static final int CHARACTERS_MAX = 500;
-
-  private static final Pattern COUNTDOWN = Pattern.compile(", in \\d+ s(?=[,.])");
 
   private ViewText() {}
 
@@ -20,7 +18,7 @@ final class ViewText {
 
   /// Removes the remaining seconds from a sentence, since they would make each response differ.
   static String timeless(String sentence) {
-    return shortened(COUNTDOWN.matcher(sentence).replaceAll(""));
+    return shortened(Problems.timeless(sentence));
   }
 
   static String withoutDigest(String image) {

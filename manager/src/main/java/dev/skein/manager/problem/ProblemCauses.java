@@ -1,6 +1,6 @@
 package dev.skein.manager.problem;
 
-import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_MEMORY_KILLS;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_JOB_FAILED;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPLICAS_FAILING;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_ROUTE_UNANSWERED;
@@ -74,8 +74,6 @@ final class ProblemCauses {
     }
     return switch (problem.getType()) {
       case PROBLEM_TYPE_NODE_DOWN -> null;
-      case PROBLEM_TYPE_REPLICAS_FAILING, PROBLEM_TYPE_JOB_FAILED ->
-          ofService(problem, PROBLEM_TYPE_MEMORY_KILLS);
       case PROBLEM_TYPE_UPDATE_FAILED, PROBLEM_TYPE_ROUTE_UNANSWERED ->
           ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING);
       case PROBLEM_TYPE_ROUTE_ERRORS ->
@@ -84,7 +82,7 @@ final class ProblemCauses {
           ofService(
               problem,
               PROBLEM_TYPE_REPLICAS_FAILING,
-              ProblemType.PROBLEM_TYPE_JOB_FAILED,
+              PROBLEM_TYPE_JOB_FAILED,
               PROBLEM_TYPE_ROUTE_UNANSWERED,
               PROBLEM_TYPE_UPDATE_FAILED);
       default ->

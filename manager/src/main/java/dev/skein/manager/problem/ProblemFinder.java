@@ -1,10 +1,16 @@
 package dev.skein.manager.problem;
 
+import dev.skein.manager.backup.query.ClusterBackupProblems;
+import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.member.query.QuorumProblems;
 import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.service.query.ServiceProblems;
+import dev.skein.manager.stack.query.StackProblems;
+import dev.skein.manager.upgrade.query.UpgradeProblems;
+import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMute;
 import dev.skein.proto.v1.Problem;
@@ -14,6 +20,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 
 /// Derives the one list of problems. Causes come before what follows from them, and the worst come
@@ -21,8 +28,14 @@ import java.util.function.Function;
 public final class ProblemFinder {
   private static final List<Function<Observation, List<Problem>>> FINDERS =
       List.of(
-          NodeProblems::of, // One finder on each line.
-          QuorumProblems::of);
+          NodeProblems::of,
+          QuorumProblems::of,
+          UpgradeProblems::of,
+          ServiceProblems::of,
+          StackProblems::of,
+          ClusterBackupProblems::of,
+          VolumeProblems::of,
+          ImageProblems::of);
 
   private ProblemFinder() {}
 
@@ -49,6 +62,12 @@ public final class ProblemFinder {
   private static Problem begun(Problem problem, Problem first, Instant now) {
     var isKnown = first.hasSince() && !Times.instant(first.getSince()).isAfter(now);
     return problem.toBuilder().setSince(isKnown ? first.getSince() : Times.timestamp(now)).build();
+  }
+
+  /// Returns what a copy of the state says, for a manager whose leader gives no list.
+  public static List<Problem> ofState(ClusterState state, Instant now) {
+    var seen = new Observation(state, Map.of(), List.of(), now);
+    return after(ProblemRecords.stored(state), seen, ProblemRecords.reported(state));
   }
 
   /// Returns what a manager without a leader knows: the loss of the quorum, and the stored list.

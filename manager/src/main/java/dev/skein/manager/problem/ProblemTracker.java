@@ -48,7 +48,7 @@ public final class ProblemTracker extends LeaderThread {
   private final InstantSource clock;
   private final LongSupplier nanoTime;
 
-  /// Null while this manager does not lead.
+  /// Null until the first look of a leadership.
   private @Nullable Look last;
 
   /// @param index of the state
@@ -83,10 +83,9 @@ public final class ProblemTracker extends LeaderThread {
 
   /// Returns a list that is not older than a state that the caller has read. Only for the leader.
   public synchronized List<Problem> fresh(ClusterState read) {
-    if (last == null) {
-      return look(null).problems;
-    }
-    if (last.index < read.index() || nanoTime.getAsLong() - last.endNanos >= PERIOD.toNanos()) {
+    if (last == null
+        || last.index < read.index()
+        || nanoTime.getAsLong() - last.endNanos >= PERIOD.toNanos()) {
       last = look(last);
     }
     return last.problems;
@@ -157,7 +156,7 @@ public final class ProblemTracker extends LeaderThread {
     if (before != null) {
       earlier.addAll(before.problems);
     }
-    var assumed = stored.stream().filter(each -> !isSettled && needsReports(each)).toList();
+    var assumed = isSettled ? List.<Problem>of() : ProblemRecords.reported(seen.state());
     var problems = ProblemFinder.after(earlier, seen, assumed);
     var end = nanoTime.getAsLong();
     return new Look(problems, seen.state().index(), isSettled, first, end, end - start);
@@ -169,24 +168,5 @@ public final class ProblemTracker extends LeaderThread {
             && seen.state().nodes().values().stream()
                 .allMatch(
                     node -> NodeStates.isDown(node) || seen.stats().containsKey(node.getId())));
-  }
-
-  private static boolean needsReports(Problem problem) {
-    return switch (problem.getType()) {
-      case PROBLEM_TYPE_TWO_MANAGERS,
-          PROBLEM_TYPE_UPGRADE_STOPPED,
-          PROBLEM_TYPE_NODE_DOWN,
-          PROBLEM_TYPE_REPLICAS_FAILING,
-          PROBLEM_TYPE_UPDATE_FAILED,
-          PROBLEM_TYPE_DEPLOYMENT_FAILED,
-          PROBLEM_TYPE_JOB_FAILED,
-          PROBLEM_TYPE_BACKUP_FAILED,
-          PROBLEM_TYPE_BACKUP_MISSING,
-          PROBLEM_TYPE_REPOSITORY_FAILING,
-          PROBLEM_TYPE_VOLUME_JOB_STUCK,
-          PROBLEM_TYPE_CHANNEL_FAILING ->
-          false;
-      default -> true;
-    };
   }
 }

@@ -1,6 +1,7 @@
 package dev.skein.manager.query;
 
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.RepositoryHealth;
@@ -11,6 +12,7 @@ import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.BackupStatus;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.IssuedCertificate;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
 import dev.skein.proto.v1.Task;
@@ -21,6 +23,7 @@ import dev.skein.state.StoredImages;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -83,6 +86,31 @@ public final class ClusterMetrics {
         tasks(metrics, state.tasksOfService(service.getId()), labels);
       }
     }
+  }
+
+  /// Reports only the series that have problems. Call it only on the leader.
+  public static void problems(Metrics metrics, List<Problem> problems) {
+    var counts = new LinkedHashMap<List<String>, Integer>();
+    for (var each : problems) {
+      var labels =
+          List.of(
+              "type",
+              Problems.word(each.getType()),
+              "condition",
+              Metrics.label(each.getCondition()),
+              "muted",
+              Boolean.toString(each.hasMutedUntil()),
+              "root",
+              Boolean.toString(each.getCausedBy().isEmpty()));
+      counts.merge(labels, 1, Integer::sum);
+    }
+    counts.forEach(
+        (labels, count) ->
+            metrics.gauge(
+                "skein_problems",
+                "The problems that \"skein alert ls\" lists.",
+                count,
+                labels.toArray(String[]::new)));
   }
 
   private static void images(Metrics metrics, ClusterState state) {

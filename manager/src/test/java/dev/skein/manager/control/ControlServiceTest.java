@@ -13,6 +13,7 @@ import dev.skein.manager.admission.Specs;
 import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
@@ -70,6 +71,7 @@ import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -156,6 +158,7 @@ class ControlServiceTest {
               observer.onCompleted();
             },
             new ClusterStats(InstantSource.fixed(NOW)),
+            new ProblemTracker(store, Map::of, () -> PEERS, InstantSource.fixed(NOW), () -> 0),
             new IdSource(random),
             InstantSource.fixed(NOW),
             threads);

@@ -44,7 +44,7 @@ final class ConditionCountsTest {
   }
 
   private List<String> problems() {
-    return user.overview().getProblemsList().stream().map(Problem::getText).toList();
+    return user.overview().getProblemsList().stream().map(Problem::getCause).toList();
   }
 
   private List<String> events() {

@@ -3,6 +3,7 @@ package dev.skein.manager.dashboard;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.volume.plan.VmWorld;
 import java.util.List;
 import java.util.Map;
@@ -19,7 +20,11 @@ class DrainDryRunTest {
     lab.start(VmWorld.machine("erp", "disk"));
     lab.join("a", _ -> {});
     var state = lab.world.state();
-    var context = new ViewContext(ReadScope.all(state), Map.of(), List.of(), lab.world.now());
+    var context =
+        new ViewContext(
+            ReadScope.all(state),
+            new Observation(state, Map.of(), List.of(), lab.world.now()),
+            List::of);
 
     var preview = new DrainDryRun(context, Objects.requireNonNull(state.node("z")), true).preview();
 

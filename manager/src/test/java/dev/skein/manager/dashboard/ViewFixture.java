@@ -2,6 +2,7 @@ package dev.skein.manager.dashboard;
 
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Principals;
@@ -16,6 +17,7 @@ import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 
 /// Asks the real service about a [World], as a user of some role.
@@ -32,7 +34,17 @@ public final class ViewFixture implements AutoCloseable {
     this.world = world;
     events = new EventLog(world.store(), world::now);
     stats = new ClusterStats(world::now);
-    views = new DashboardService(world.store(), () -> peers, events, stats, world::now);
+    // Each question finds the last list outdated, because peers and reports change without the
+    // state.
+    var nanos = new AtomicLong();
+    var problems =
+        new ProblemTracker(
+            world.store(),
+            stats::fresh,
+            () -> peers,
+            world::now,
+            () -> nanos.addAndGet(1_000_000_000));
+    views = new DashboardService(world.store(), () -> peers, events, stats, problems, world::now);
   }
 
   public void become(UserRole role, String... stacks) {

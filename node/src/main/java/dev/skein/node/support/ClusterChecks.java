@@ -1,24 +1,21 @@
 package dev.skein.node.support;
 
-import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
-import dev.skein.manager.route.query.RouteDiagnosis;
-import dev.skein.manager.route.state.CertificateStatus;
+import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.route.state.ClusterRoutes;
-import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.manager.volume.state.BackupRepositories;
-import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.UpgradeState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -26,22 +23,22 @@ import dev.skein.state.StoredImages;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 
-/// Judges the replicated state. Pure.
+/// Reports the cluster's problems, and gives advice on what is no problem yet, such as a cluster
+/// without a schedule for backups. Pure.
 final class ClusterChecks {
   private static final int NAMES_MAX = 10;
-  private static final Duration BACKUP_LATE = Duration.ofMinutes(15);
 
   /// Long enough for weekly backups.
   private static final Duration BACKUP_OLD = Duration.ofDays(8);
 
   private ClusterChecks() {}
 
-  static List<Finding> of(ClusterState state, Instant now) {
+  static List<Finding> of(ClusterState state, List<Problem> problems, Instant now) {
     var cluster = state.cluster();
     if (cluster == null) {
       return List.of(skipped("state", "this manager has not loaded the cluster's state yet"));
@@ -61,7 +58,7 @@ final class ClusterChecks {
       findings.add(images(state));
     }
     if (!ClusterRoutes.isEmpty(state)) {
-      findings.addAll(routes(state, now));
+      findings.add(ok("routes", "nodes serve them, and no certificate is missing or overdue"));
     }
     findings.addAll(volumes(state, now));
     if (cluster.hasRootRotation()) {
@@ -75,10 +72,18 @@ final class ClusterChecks {
       findings.add(
           warning("upgrade", "not complete; see \"skein swarm upgrade\": " + upgrade.getMessage()));
     }
+    var found = ProblemFindings.of(state, problems);
+    var troubled = found.stream().map(Finding::getCheck).collect(Collectors.toSet());
+    // A failed backup also replaces the advice on its age.
+    findings.removeIf(
+        each ->
+            troubled.contains(each.getCheck())
+                && (each.getPassed() || each.getCheck().equals("backup")));
+    findings.addAll(found);
     return findings;
   }
 
-  static Finding backup(Cluster cluster, Instant now) {
+  private static Finding backup(Cluster cluster, Instant now) {
     if (!cluster.getSpec().hasBackup()) {
       return warning(
           "backup", "none is scheduled. See --backup-schedule in \"skein swarm update --help\".");
@@ -93,25 +98,13 @@ final class ClusterChecks {
     var advice =
         ". Make one now with \"skein swarm backup FILE\"; this check counts only scheduled"
             + " backups.";
-    if (!status.getError().isEmpty()) {
-      return failure("backup", seen + "; the last attempt failed: " + status.getError() + advice);
-    }
-    if (status.hasNextAt() && now.isAfter(Times.instant(status.getNextAt()).plus(BACKUP_LATE))) {
-      return failure("backup", seen + "; the next is overdue: look at the leader's log" + advice);
-    }
     return status.hasLastSuccessAt() && age.compareTo(BACKUP_OLD) < 0
         ? ok("backup", seen)
         : warning("backup", seen + advice);
   }
 
-  /// An image that nothing needs any more does not count.
   static Finding images(ClusterState state) {
-    var scarce =
-        state.objects(Kinds.IMAGE).values().stream()
-            .filter(image -> !image.hasUnusedSince())
-            .filter(image -> StoredImages.holders(state, image).size() < StoredImages.COPIES)
-            .sorted(Comparator.comparingInt(image -> StoredImages.holders(state, image).size()))
-            .toList();
+    var scarce = ImageProblems.scarce(state);
     if (scarce.isEmpty()) {
       return ok("images", "each has two copies");
     }
@@ -123,35 +116,17 @@ final class ClusterChecks {
             + ". See \"skein image ls --cluster\".");
   }
 
-  private static List<Finding> routes(ClusterState state, Instant now) {
-    var problems = RouteDiagnosis.of(state, RouteReferences.all(state), now);
-    if (problems.isEmpty()) {
-      return List.of(ok("routes", "nodes serve them, and no certificate is missing or overdue"));
-    }
-    return problems.stream()
-        .map(
-            each ->
-                each.health() == CertificateStatus.Health.FAILED
-                    ? failure("routes", each.text())
-                    : warning("routes", each.text()))
-        .toList();
-  }
-
   /// A volume without backups may be a cache, so it does not affect even a strict exit code.
   private static List<Finding> volumes(ClusterState state, Instant now) {
     var check = "volume backups";
     var volumes = new VolumeBackupStates(state, now).all();
-    var problems = new VolumeProblems(state, now);
     var findings = new ArrayList<Finding>();
-    problems.badBackups(volumes).forEach(text -> findings.add(failure(check, text)));
-    problems.missingBackups(volumes).forEach(text -> findings.add(skipped(check, text)));
+    new VolumeProblems(state, now)
+        .missingBackups(volumes)
+        .forEach(text -> findings.add(skipped(check, text)));
     if (findings.isEmpty() && !volumes.isEmpty()) {
       findings.add(ok(check, "each replica's volume has one, and none is overdue"));
     }
-    RepositoryHealth.all(state, now).stream()
-        .filter(it -> it.health().isBad())
-        .forEach(it -> findings.add(failure("repositories", it.problem())));
-    problems.stuck().forEach(text -> findings.add(warning("volume jobs", text)));
     return findings;
   }
 
@@ -182,7 +157,8 @@ final class ClusterChecks {
     var names =
         state.services().values().stream()
             .filter(service -> !service.getPendingDelete())
-            .filter(service -> !ServiceExplanation.of(state, service, now).getAsDesired())
+            .filter(
+                service -> !ServiceExplanation.withoutRefusals(state, service, now).getAsDesired())
             .map(service -> service.getSpec().getName())
             .toList();
     return names.isEmpty()

@@ -5,6 +5,8 @@ import static dev.skein.node.support.Findings.skipped;
 import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.NodeDiagnostics;
+import dev.skein.manager.member.RaftMetrics;
+import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecords;
 import dev.skein.proto.v1.CheckupGrpc;
@@ -12,14 +14,19 @@ import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.proto.v1.NodeReport;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ReportRequest;
+import dev.skein.proto.v1.ViewQuery;
+import dev.skein.proto.v1.ViewsGrpc;
 import dev.skein.state.ClusterState;
 import io.grpc.Channel;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -31,6 +38,7 @@ import org.slf4j.LoggerFactory;
 /// for no quorum. Thread-safe.
 public final class Doctor implements NodeDiagnostics {
   private static final Logger LOG = LoggerFactory.getLogger(Doctor.class);
+  private static final Duration LEADER_LIMIT = Duration.ofSeconds(3);
   private static final String NO_MANAGER =
       "only a running manager sees them: run this command on one as well";
 
@@ -118,12 +126,29 @@ public final class Doctor implements NodeDiagnostics {
             });
     var state = node.replica();
     if (state != null) {
-      cluster.addAll(ClusterChecks.of(state, clock.instant()));
+      cluster.addAll(ClusterChecks.of(state, problems(state), clock.instant()));
     } else if (isInSwarm()) {
       cluster.add(skipped("other nodes", NO_MANAGER));
     }
     cluster.replaceAll(each -> SanitizedReport.printable(Findings.CLUSTER, each));
     return Diagnosis.newBuilder().addAllFindings(cluster).addAllFindings(nodes).build();
+  }
+
+  /// Returns the leader's list. If the leader is gone, slow or too old, the state must do.
+  private List<Problem> problems(ClusterState state) {
+    var parts = member.get();
+    var manager = parts == null ? null : parts.manager();
+    if (manager != null && RaftMetrics.hasLeader(manager.raft())) {
+      try {
+        return ViewsGrpc.newBlockingStub(manager.leader())
+            .withDeadlineAfter(LEADER_LIMIT)
+            .listProblems(ViewQuery.getDefaultInstance())
+            .getProblemsList();
+      } catch (StatusRuntimeException e) {
+        LOG.info("the leader did not give its list of problems: {}", Findings.reason(e));
+      }
+    }
+    return ProblemFinder.ofState(state, clock.instant());
   }
 
   @Override

@@ -53,7 +53,7 @@ final class SupportBundle {
     var clean = diagnosis.toBuilder();
     clean
         .getFindingsBuilderList()
-        .forEach(each -> each.setDetail(redaction.scrub(each.getDetail())));
+        .forEach(each -> each.setDetail(redaction.sentence(each.getDetail())));
     add(
         BundleFile.newBuilder()
             .setName("doctor.json")

@@ -2,6 +2,7 @@ package dev.skein.node.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
@@ -119,7 +120,12 @@ class ChecksTest {
         .setError(error)
         .setLastSuccessAt(Times.timestamp(NOW.minus(Duration.ofDays(daysOld))))
         .setNextAt(Times.timestamp(NOW.plus(Duration.ofDays(daysToNext))));
-    assertThat(result(ClusterChecks.backup(cluster.build(), NOW))).isEqualTo(expected);
+    var creation = ChangeSets.of(NOW, ChangeSets.create(cluster.setId("c").build()));
+    var state = ClusterState.empty().apply(1, List.of(creation)).state();
+    assertThat(ClusterChecks.of(state, ProblemFinder.ofState(state, NOW), NOW))
+        .filteredOn(finding -> finding.getCheck().equals("backup"))
+        .map(ChecksTest::result)
+        .containsExactly(expected);
   }
 
   @Test

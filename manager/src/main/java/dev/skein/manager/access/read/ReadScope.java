@@ -14,6 +14,7 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.RootCa;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ShareKind;
@@ -25,6 +26,7 @@ import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.Tenant;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -231,6 +233,13 @@ public final class ReadScope {
         .setDataPathPort(cluster.getDataPathPort())
         .setFeatureLevel(cluster.getFeatureLevel())
         .build();
+  }
+
+  // ---- Problems
+
+  /// Returns the problems that the caller may see, redacted.
+  public List<Problem> shown(List<Problem> problems) {
+    return isAdmin() ? problems : new ProblemScope(this).shown(problems);
   }
 
   // ---- Events

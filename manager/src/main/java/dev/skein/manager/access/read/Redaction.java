@@ -192,6 +192,9 @@ public final class Redaction {
   private static final Pattern BACKUP_OUTPUT =
       Pattern.compile("(?d)(the backup's command [^:\\n]{0,40}: ).*");
 
+  /// Matches the end of a shortened text. The scrubber does not recognize a value that was cut.
+  private static final Pattern BEFORE_CUT = Pattern.compile(".{0,31}…");
+
   /// How much of each value the scrubber learns, which bounds its memory.
   private static final int LEARNT_MAX = 4096;
 
@@ -271,8 +274,9 @@ public final class Redaction {
   }
 
   /// Removes the withheld values and a probe's output from one of Skein's sentences.
-  String sentence(String text) {
-    return scrub(HEALTH_OUTPUT.matcher(text).replaceFirst("$1" + SecretScrubber.REDACTED));
+  public String sentence(String text) {
+    var scrubbed = scrub(HEALTH_OUTPUT.matcher(text).replaceFirst("$1" + SecretScrubber.REDACTED));
+    return BEFORE_CUT.matcher(scrubbed).replaceAll("…");
   }
 
   /// Returns a redacted copy of the message.

@@ -38,6 +38,35 @@ public final class ProblemRecords {
     return record == null ? List.of() : record.getProblemsList();
   }
 
+  /// Returns the stored problems that the state alone can neither confirm nor end.
+  public static List<Problem> reported(ClusterState state) {
+    return stored(state).stream()
+        .filter(ProblemRecords::needsReports)
+        .filter(
+            each -> each.getService().isEmpty() || state.serviceByName(each.getService()) != null)
+        .toList();
+  }
+
+  private static boolean needsReports(Problem problem) {
+    return switch (problem.getType()) {
+      case PROBLEM_TYPE_TWO_MANAGERS,
+          PROBLEM_TYPE_UPGRADE_STOPPED,
+          PROBLEM_TYPE_NODE_DOWN,
+          PROBLEM_TYPE_REPLICAS_FAILING,
+          PROBLEM_TYPE_UPDATE_FAILED,
+          PROBLEM_TYPE_DEPLOYMENT_FAILED,
+          PROBLEM_TYPE_JOB_FAILED,
+          PROBLEM_TYPE_BACKUP_FAILED,
+          PROBLEM_TYPE_BACKUP_MISSING,
+          PROBLEM_TYPE_REPOSITORY_FAILING,
+          PROBLEM_TYPE_VOLUME_JOB_STUCK,
+          PROBLEM_TYPE_IMAGE_COPIES,
+          PROBLEM_TYPE_CHANNEL_FAILING ->
+          false;
+      default -> true;
+    };
+  }
+
   /// Returns the change that stores the lasting problems, or null if no write is due. A new text or
   /// condition alone causes no write.
   public static @Nullable Change change(ClusterState state, List<Problem> problems, Instant now) {

@@ -1,9 +1,11 @@
 package dev.skein.manager.service.query;
 
+import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.reconcile.GlobalServiceSlots;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
@@ -14,8 +16,10 @@ import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Defaults;
+import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.NodeRefusal;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SlotExplanation;
 import dev.skein.proto.v1.Task;
@@ -61,6 +65,42 @@ public final class ServiceExplanation {
   /// @param now current time, for remaining delays
   public static ExplainServiceResponse of(ClusterState state, Service service, Instant now) {
     return new ServiceExplanation(state, service, now).answer();
+  }
+
+  /// Explains a service to a user, with its problems. A problem that the explanation of its tasks
+  /// doesn't tell becomes a sentence.
+  ///
+  /// @param problems as the user may see them
+  public static ExplainServiceResponse shown(
+      ReadScope scope, Service service, List<Problem> problems, Instant now) {
+    var answer = scope.redacted(service, of(scope.state(), service, now)).toBuilder();
+    var own =
+        problems.stream().filter(it -> it.getService().equals(answer.getServiceName())).toList();
+    for (var problem : own) {
+      var isTold =
+          switch (problem.getType()) {
+            case PROBLEM_TYPE_REPLICAS_FAILING, PROBLEM_TYPE_JOB_FAILED ->
+                answer.getSlotsCount() > 0;
+            case PROBLEM_TYPE_UPDATE_FAILED -> UpdateStates.isPaused(service);
+            default -> false;
+          };
+      if (!isTold) {
+        answer.addSentences(problem.getText());
+      }
+    }
+    var impairments = own.stream().filter(Problems::impairsService).toList();
+    if (answer.getAsDesired() && !impairments.isEmpty()) {
+      answer.setSentences(
+          0, answer.getSentences(0).replaceFirst(" is as desired", " has a problem"));
+      // Older clients end their wait by this field, so a past crash must not clear it.
+      answer.setAsDesired(impairments.stream().noneMatch(ServiceExplanation::failsVisitors));
+    }
+    return answer.addAllProblems(own).build();
+  }
+
+  private static boolean failsVisitors(Problem problem) {
+    return problem.getKind().equals("route")
+        && problem.getCondition() == Condition.CONDITION_FAILING;
   }
 
   /// Works like [#of], but omits each node's refusals, which take a pass over the whole cluster.

@@ -48,7 +48,7 @@ record SlotStatusText(
     return name(task) + " " + what(task) + ".";
   }
 
-  private String what(Task task) {
+  String what(Task task) {
     var status = task.getStatus();
     var isOver = status.getState().getNumber() >= TaskState.TASK_STATE_COMPLETE_VALUE;
     if (!isOver && SlotHistory.isLost(task, state)) {

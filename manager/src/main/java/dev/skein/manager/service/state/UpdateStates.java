@@ -7,7 +7,15 @@ import dev.skein.proto.v1.UpdateState;
 
 /// The state of a service's update or rollback, and the spec that a rollback restores.
 public final class UpdateStates {
+  /// Begins the message of a rollback that a failure has caused.
+  public static final String ROLLED_BACK = "update rolled back";
+
   private UpdateStates() {}
+
+  /// Whether the last update has failed, and its failure action has rolled it back.
+  public static boolean hasRolledBackByItself(Service service) {
+    return service.getUpdateStatus().getMessage().contains(ROLLED_BACK);
+  }
 
   /// Whether an update or a rollback replaces tasks now.
   public static boolean isReplacing(Service service) {

@@ -252,7 +252,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
                   UpdateStatus.newBuilder()
                       .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
                       .setStartedAt(Times.timestamp(now))
-                      .setMessage("update rolled back" + cause + lost))
+                      .setMessage(UpdateStates.ROLLED_BACK + cause + lost))
               .build());
     }
 

@@ -1,12 +1,22 @@
 package dev.skein.manager.volume.query;
 
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_BACKUP_FAILED;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_BACKUP_MISSING;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPOSITORY_FAILING;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_VOLUME_JOB_STUCK;
+
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
+import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -16,49 +26,124 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// Describes the problems of the cluster's volumes, and the commands that help. Each list is
-/// bounded. Pure.
+/// Finds the problems of volumes, of their backups and of repositories. Pure.
 public record VolumeProblems(ClusterState state, Instant now) {
   private static final int SHOWN_MAX = 10;
 
-  /// The length limit of a reason, which leaves room for the advice in a line of the doctor.
-  private static final int REASON_CHARS_MAX = 500;
-
   private static final Duration STOPPED_LONG = Duration.ofMinutes(10);
 
-  /// Explains the failed and overdue backups, and only counts those beyond the limit.
-  public List<String> badBackups(List<VolumeBackupStates.Status> volumes) {
-    var bad = volumes.stream().filter(it -> it.health().isBad()).toList();
-    var texts = new ArrayList<String>();
-    bad.stream().limit(SHOWN_MAX).forEach(it -> texts.add(backup(it, true)));
-    if (bad.size() > SHOWN_MAX) {
-      texts.add(
-          "%d more have failed or are overdue. See \"skein volume ls --cluster\"."
-              .formatted(bad.size() - SHOWN_MAX));
-    }
-    return texts;
+  /// The owner of a new service has this long to set up its backups.
+  private static final Duration UNPROTECTED_MAX = Duration.ofHours(1);
+
+  public static List<Problem> of(Observation seen) {
+    var finder = new VolumeProblems(seen.state(), seen.now());
+    var volumes = new VolumeBackupStates(seen.state(), seen.now()).all();
+    return Stream.of(
+            byService(volumes.stream().filter(it -> it.health().isBad()), finder::failed),
+            byService(volumes.stream().filter(finder::isUnprotected), finder::missing),
+            finder.repositories(),
+            finder.stuck())
+        .flatMap(problems -> problems)
+        .toList();
   }
 
-  /// Describes a failed or overdue backup.
-  ///
-  /// @param forAdmin adds the advice and the reason, which may quote a command's output
-  public String backup(VolumeBackupStates.Status volume, boolean forAdmin) {
+  /// Makes one problem for each service, however many of its volumes have it. The services that
+  /// share a volume share the cause.
+  private static Stream<Problem> byService(
+      Stream<VolumeBackupStates.Status> volumes,
+      BiFunction<String, List<VolumeBackupStates.Status>, Problem.Builder> describer) {
+    var byService = new TreeMap<String, List<VolumeBackupStates.Status>>();
+    volumes.forEach(
+        volume ->
+            volume
+                .services()
+                .forEach(
+                    name -> byService.computeIfAbsent(name, _ -> new ArrayList<>()).add(volume)));
+    return byService.entrySet().stream()
+        .map(
+            each -> {
+              var problem = describer.apply(each.getKey(), each.getValue());
+              var first = each.getValue().getFirst().services().getFirst();
+              if (!first.equals(each.getKey())) {
+                problem.setCausedBy(Problems.id(problem.getType(), first));
+              }
+              return problem.setService(each.getKey()).build();
+            });
+  }
+
+  private Problem.Builder failed(String service, List<VolumeBackupStates.Status> volumes) {
+    var volume = volumes.getFirst();
     var node = VolumeJobs.nodeName(state, volume.nodeId());
     var last = volume.last();
-    var text =
-        "The backup of volume %s on node %s %s%s. %s."
+    var cause =
+        "The backup of volume %s on node %s %s%s."
             .formatted(
                 volume.volume(),
                 node,
                 volume.health() == VolumeBackupStates.Health.OVERDUE ? "is " : "",
-                forAdmin ? cut(volume.problem()) : volume.problem().split(": ", 2)[0],
+                volume.problem());
+    var repair =
+        "%s. %s%s"
+            .formatted(
                 last == null
                     ? "None has succeeded yet"
-                    : "The last good one is from " + last.truncatedTo(ChronoUnit.SECONDS));
-    return forAdmin ? text + " " + advice(volume, node) : text;
+                    : "The last good one is from " + last.truncatedTo(ChronoUnit.SECONDS),
+                advice(volume, node),
+                volumes.size() == 1
+                    ? ""
+                    : " %d more have failed or are overdue. See \"skein volume ls --cluster\"."
+                        .formatted(volumes.size() - 1));
+    var isLost = volumes.stream().allMatch(it -> VolumeJobs.isLost(state, it.nodeId()));
+    return Problems.degraded(PROBLEM_TYPE_BACKUP_FAILED, "service", service, cause, repair)
+        .setCausedBy(isLost ? Problems.id(PROBLEM_TYPE_NODE_DOWN, node) : "");
+  }
+
+  /// Whether the volume has data, no backup and no schedule.
+  private boolean isUnprotected(VolumeBackupStates.Status volume) {
+    var node = state.node(volume.nodeId());
+    return volume.health() == VolumeBackupStates.Health.UNSCHEDULED
+        && volume.last() == null
+        && node != null
+        && node.getDescription().getVolumes().getWithDataList().contains(volume.volume())
+        && volume.services().stream()
+            .flatMap(name -> Stream.ofNullable(state.serviceByName(name)))
+            .anyMatch(it -> now.isAfter(Times.instant(it.getCreatedAt()).plus(UNPROTECTED_MAX)));
+  }
+
+  private Problem.Builder missing(String service, List<VolumeBackupStates.Status> volumes) {
+    var cause = "Service %s has data without a backup, in %s.".formatted(service, names(volumes));
+    var repair =
+        "%s If the data is only a cache, run \"skein alert mute %s\"."
+            .formatted(scheduling(service), Problems.id(PROBLEM_TYPE_BACKUP_MISSING, service));
+    return Problems.degraded(PROBLEM_TYPE_BACKUP_MISSING, "service", service, cause, repair);
+  }
+
+  private String scheduling(String service) {
+    return "Run %s\"skein service update --backup-schedule @daily %s\"."
+        .formatted(
+            state.objects(Kinds.REPOSITORY).isEmpty()
+                ? "\"skein volume repository add NAME URL --password-secret SECRET\", then "
+                : "",
+            service);
+  }
+
+  private Stream<Problem> repositories() {
+    return RepositoryHealth.all(state, now).stream()
+        .filter(it -> it.health().isBad())
+        .map(
+            it ->
+                Problems.degraded(
+                        PROBLEM_TYPE_REPOSITORY_FAILING,
+                        "repository",
+                        it.name(),
+                        it.cause(),
+                        it.repair())
+                    .build());
   }
 
   private String advice(VolumeBackupStates.Status volume, String node) {
@@ -73,12 +158,6 @@ public record VolumeProblems(ClusterState state, Instant now) {
         : "\"skein volume jobs %s\" follows the job that has the volume.".formatted(job.getId());
   }
 
-  private static String cut(String reason) {
-    return reason.length() > REASON_CHARS_MAX
-        ? reason.substring(0, REASON_CHARS_MAX) + "…"
-        : reason;
-  }
-
   /// Names the volumes without a schedule, first those that have no backup at all, and then those
   /// that wait for their first scheduled backup.
   public List<String> missingBackups(List<VolumeBackupStates.Status> volumes) {
@@ -90,13 +169,11 @@ public record VolumeProblems(ClusterState state, Instant now) {
             .toList();
     if (!unscheduled.isEmpty()) {
       texts.add(
-          "none is scheduled for %s. Run %s\"skein service update --backup-schedule @daily %s\"."
+          "none is scheduled for %s. %s"
               .formatted(
                   names(unscheduled),
-                  state.objects(Kinds.REPOSITORY).isEmpty()
-                      ? "\"skein volume repository add NAME URL --password-secret SECRET\", then "
-                      : "",
-                  unscheduled.getFirst().services().stream().findFirst().orElse("SERVICE")));
+                  scheduling(
+                      unscheduled.getFirst().services().stream().findFirst().orElse("SERVICE"))));
     }
     var waiting =
         volumes.stream()
@@ -128,7 +205,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
   }
 
   /// The jobs that have kept replicas stopped for long, and the volumes that a drain can't move.
-  public List<String> stuck() {
+  private Stream<Problem> stuck() {
     var jobs =
         VolumeJobs.unfinished(state).stream()
             .filter(job -> job.hasStoppedAt() && !job.getUploading() && job.getClaimsCount() > 0)
@@ -138,28 +215,46 @@ public record VolumeProblems(ClusterState state, Instant now) {
         state.nodes().values().stream()
             .filter(node -> node.getSpec().getMoveVolumes() && !NodeStates.isDown(node))
             .flatMap(this::unmoved);
-    return Stream.concat(jobs.limit(SHOWN_MAX), drains.limit(SHOWN_MAX)).toList();
+    return Stream.concat(jobs, drains);
   }
 
-  private String stopped(VolumeJob job) {
+  private Problem stopped(VolumeJob job) {
     var undo = ", and \"skein volume cancel %s\" undoes it".formatted(job.getId());
-    return "%s has kept its replicas stopped for %d min. \"skein volume jobs %s\" shows what it does%s."
-        .formatted(
-            VolumeJobs.describe(state, job),
-            Duration.between(Times.instant(job.getStoppedAt()), now).toMinutes(),
-            job.getId(),
-            VolumeJobs.isBeforeSwitch(job) ? undo : "");
+    var cause =
+        "Replicas have been stopped since %s for %s."
+            .formatted(
+                Times.instant(job.getStoppedAt()).truncatedTo(ChronoUnit.SECONDS),
+                VolumeJobs.describe(state, job));
+    var repair =
+        "\"skein volume jobs %s\" shows what it does%s."
+            .formatted(job.getId(), VolumeJobs.isBeforeSwitch(job) ? undo : "");
+    var problem =
+        Problems.degraded(PROBLEM_TYPE_VOLUME_JOB_STUCK, "volume", job.getId(), cause, repair);
+    Stream.of(job.getSourceNodeId(), job.getTargetNodeId())
+        .filter(id -> !id.isEmpty() && VolumeJobs.isLost(state, id))
+        .map(id -> Problems.id(PROBLEM_TYPE_NODE_DOWN, VolumeJobs.nodeName(state, id)))
+        .forEach(problem::setCausedBy);
+    return problem.build();
   }
 
-  private Stream<String> unmoved(Node node) {
+  private Stream<Problem> unmoved(Node node) {
+    var name = NodeNames.of(node);
     return DrainMovePlanner.groups(state, node, now).stream()
         .mapMulti(
-            (group, texts) -> {
+            (group, problems) -> {
               var obstacle = DrainMovePlanner.obstacle(state, node, group, now);
+              var volume = group.volumes().getFirst();
               if (obstacle != null) {
-                texts.accept(
-                    "the drain of node %1$s can't move volume %2$s: %3$s. Mend that and run \"skein volume move %2$s --from %1$s --to NODE\", or end the drain with \"skein node update --availability active %1$s\"."
-                        .formatted(NodeNames.of(node), group.volumes().getFirst(), cut(obstacle)));
+                problems.accept(
+                    Problems.degraded(
+                            PROBLEM_TYPE_VOLUME_JOB_STUCK,
+                            "volume",
+                            name + "/" + volume,
+                            "The drain of node %s can't move volume %s: %s."
+                                .formatted(name, volume, obstacle),
+                            "Mend that and run \"skein volume move %2$s --from %1$s --to NODE\", or end the drain with \"skein node update --availability active %1$s\"."
+                                .formatted(name, volume))
+                        .build());
               }
             });
   }

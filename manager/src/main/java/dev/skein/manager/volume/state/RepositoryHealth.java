@@ -53,7 +53,7 @@ public record RepositoryHealth(Repository repository, Instant now) {
   }
 
   /// Explains a failed or overdue check to an admin.
-  public String problem() {
+  public String cause() {
     var what =
         repository.getCheckError().isEmpty()
             ? "is overdue"
@@ -61,7 +61,10 @@ public record RepositoryHealth(Repository repository, Instant now) {
                 .formatted(
                     Times.instant(repository.getCheckedAt()).truncatedTo(ChronoUnit.SECONDS),
                     repository.getCheckError());
-    return "The check of repository %1$s %2$s. Run \"skein volume repository check %1$s\"."
-        .formatted(name(), what);
+    return "The check of repository %s %s.".formatted(name(), what);
+  }
+
+  public String repair() {
+    return "Run \"skein volume repository check %s\".".formatted(name());
   }
 }

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.dashboard.ViewFixture;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
@@ -18,6 +19,7 @@ import dev.skein.metrics.Metrics;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UserRole;
@@ -27,6 +29,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /// What the doctor, the overview and the metrics say about volumes.
@@ -62,11 +65,20 @@ class VolumeProblemsTest {
     return new VolumeProblems(world.state(), world.now());
   }
 
+  private List<String> texts(ProblemType type) {
+    return VolumeProblems.of(new Observation(world.state(), Map.of(), List.of(), world.now()))
+        .stream()
+        .filter(problem -> problem.getType() == type)
+        .map(Problem::getText)
+        .toList();
+  }
+
   private List<String> bad() {
-    var states = new VolumeBackupStates(world.state(), world.now());
-    var texts = problems().badBackups(states.all());
-    assertThat(problems().badBackups(states.bad())).isEqualTo(texts);
-    return texts;
+    return texts(ProblemType.PROBLEM_TYPE_BACKUP_FAILED);
+  }
+
+  private List<String> stuck() {
+    return texts(ProblemType.PROBLEM_TYPE_VOLUME_JOB_STUCK);
   }
 
   private List<String> missing() {
@@ -132,6 +144,24 @@ class VolumeProblemsTest {
   }
 
   @Test
+  void aBackupIsMissingOnlyForDataThatHasBeenThereForAWhile() {
+    world.create(stateful("files", "docs")).create(stateful("idle", "empty")).work();
+    world.node(
+        "z",
+        node -> {
+          node.getDescriptionBuilder().getVolumesBuilder().clearWithData().addWithData("docs");
+          return node;
+        });
+    assertThat(texts(ProblemType.PROBLEM_TYPE_BACKUP_MISSING)).isEmpty();
+
+    world.pass(ofMinutes(61));
+    assertThat(texts(ProblemType.PROBLEM_TYPE_BACKUP_MISSING))
+        .singleElement()
+        .asString()
+        .contains("docs on z", "@daily files", "skein alert mute backup-missing/files");
+  }
+
+  @Test
   void aFailureWithoutASettingIsReportedForADayIfItWasByHand() throws Rejection {
     addRepository();
     world.create(hourly("db", "data")).work().pass(ofHours(1));
@@ -158,8 +188,8 @@ class VolumeProblemsTest {
     world.create(stateful("files", "docs-{{.Task.Slot}}")).scale("db", 12).scale("files", 12);
     world.work().pass(ofHours(1));
     fail("sesame ".repeat(500));
-    assertThat(bad()).hasSize(11).allMatch(text -> text.length() < 1000);
-    assertThat(bad().getLast()).startsWith("3 more");
+    assertThat(bad()).hasSize(2).allMatch(text -> text.length() < 1000);
+    assertThat(bad().getLast()).contains("11 more");
     assertThat(missing().getFirst()).contains("and 2 more");
 
     try (var user = new ViewFixture(world)) {
@@ -190,7 +220,7 @@ class VolumeProblemsTest {
           return node;
         });
     world.work();
-    assertThat(problems().stuck().getFirst())
+    assertThat(stuck().getFirst())
         .contains("no other node is active", "skein volume move data --from z --to NODE");
 
     VolumeWorld.join(world, "a");
@@ -199,9 +229,9 @@ class VolumeProblemsTest {
     var copied = job.toBuilder().setSourceDone(job.getPhase()).setTargetDone(job.getPhase());
     world.change(ChangeSets.update(Kinds.VOLUME_JOB, copied.build()));
     world.work();
-    assertThat(problems().stuck()).isEmpty();
+    assertThat(stuck()).isEmpty();
     world.elapse(ofMinutes(11));
-    assertThat(problems().stuck().getFirst())
-        .contains("stopped for 11 min", "skein volume cancel " + job.getId());
+    assertThat(stuck().getFirst())
+        .contains("have been stopped since", "skein volume cancel " + job.getId());
   }
 }

@@ -1,4 +1,4 @@
-package dev.skein.manager.dashboard;
+package dev.skein.manager.problem.state;
 
 import static dev.skein.proto.v1.Condition.CONDITION_CHANGING;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
@@ -12,18 +12,18 @@ import dev.skein.proto.v1.Tally;
 import java.util.Arrays;
 
 /// Counts and orders conditions.
-final class ConditionCounts {
+public final class ConditionCounts {
   private final int[] counts = new int[Condition.values().length];
 
-  void add(Condition condition) {
+  public void add(Condition condition) {
     counts[condition.getNumber()]++;
   }
 
-  int count(Condition condition) {
+  public int count(Condition condition) {
     return counts[condition.getNumber()];
   }
 
-  Tally tally() {
+  public Tally tally() {
     return Tally.newBuilder()
         .setTotal(Arrays.stream(counts).sum())
         .setHealthy(count(CONDITION_HEALTHY))
@@ -34,12 +34,12 @@ final class ConditionCounts {
         .build();
   }
 
-  static boolean isBad(Condition condition) {
+  public static boolean isBad(Condition condition) {
     return condition == CONDITION_FAILING || condition == CONDITION_DEGRADED;
   }
 
   /// Returns a condition's rank. The worst condition has the lowest rank.
-  static int rank(Condition condition) {
+  public static int rank(Condition condition) {
     return switch (condition) {
       case CONDITION_FAILING -> 0;
       case CONDITION_DEGRADED -> 1;

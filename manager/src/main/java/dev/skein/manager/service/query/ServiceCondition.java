@@ -1,4 +1,4 @@
-package dev.skein.manager.dashboard;
+package dev.skein.manager.service.query;
 
 import static dev.skein.proto.v1.Condition.CONDITION_CHANGING;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
@@ -6,34 +6,41 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
-import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// The condition of a service and of its tasks. It only counts, which is much cheaper than an
-/// explanation.
-final class ServiceCondition {
+/// The condition of a service and of its tasks, for the list of problems and for the views. It only
+/// counts, which is much cheaper than an explanation. Made for one state; owned by one thread.
+public final class ServiceCondition {
   /// A restarted task counts as failing until it has outlived its predecessor by this time.
   private static final Duration FAILING_MARGIN = Duration.ofSeconds(5);
 
@@ -44,27 +51,33 @@ final class ServiceCondition {
   /// Any crash after a longer run than this is an accident.
   private static final Duration LOOP_MAX = Duration.ofMinutes(5);
 
-  final Service service;
-  final Condition condition;
+  /// A task that should start counts as failing when nothing has happened to it for this long.
+  private static final Duration STALLED = Duration.ofMinutes(15);
+
+  public final Service service;
+  public final Condition condition;
 
   /// The number of wanted tasks, without those that have completed for good.
-  final long wanted;
+  public final long wanted;
 
   /// The tasks that should run, with their conditions.
-  final List<Rated> tasks = new ArrayList<>();
+  public final List<Rated> tasks = new ArrayList<>();
 
-  private final ViewContext context;
+  private final ClusterState state;
+  private final Instant now;
   private final Collection<Task> all;
   private long running;
   private @Nullable Map<Slot, Task> ended;
   private @Nullable RequirementsCache revisions;
+  private @Nullable List<VolumeClaim> claims;
 
-  record Rated(Task task, Condition condition) {}
+  public record Rated(Task task, Condition condition) {}
 
-  ServiceCondition(ViewContext context, Service service) {
-    this.context = context;
+  public ServiceCondition(ClusterState state, Service service, Instant now) {
+    this.state = state;
+    this.now = now;
     this.service = service;
-    this.all = context.state.tasksOfService(service.getId());
+    this.all = state.tasksOfService(service.getId());
     var mode = Mode.of(service.getSpec());
     var conditions = new ConditionCounts();
     var filled = new HashSet<Slot>();
@@ -88,7 +101,7 @@ final class ServiceCondition {
         running += isFirst ? 1 : 0;
         lastRunning = task.getSlot();
       }
-      if (mode != Mode.REPLICATED && !(task.getSlot() == 0 && context.isLost(task))) {
+      if (mode != Mode.REPLICATED && !(task.getSlot() == 0 && SlotHistory.isLost(task, state))) {
         filled.add(Slot.of(task).inIteration(0));
       }
       isOutdated |= !mode.isJob() && !isCurrent(task);
@@ -113,31 +126,29 @@ final class ServiceCondition {
   }
 
   /// The number of slots with a running task.
-  long running() {
+  public long running() {
     return running;
   }
 
-  boolean isOn(String nodeId) {
+  public boolean isOn(String nodeId) {
     return tasks.stream().anyMatch(each -> each.task.getNodeId().equals(nodeId));
   }
 
   /// The number of tasks that run the current spec.
-  long updated() {
+  public long updated() {
     return tasks.stream().filter(each -> isRunning(each.task) && isCurrent(each.task)).count();
   }
 
   private boolean isRunning(Task task) {
-    return TaskStates.isRunning(task)
-        && task.getStatus().getHealth().getStatus() != HealthState.HEALTH_STATE_UNHEALTHY
-        && !context.isLost(task);
+    return SlotStatusText.isWell(task, state);
   }
 
-  boolean isCurrent(Task task) {
+  public boolean isCurrent(Task task) {
     return SpecRevisions.isCurrent(service, task)
-        || revisions().isUpToDate(task, context.state.node(task.getNodeId()));
+        || revisions().isUpToDate(task, state.node(task.getNodeId()));
   }
 
-  RequirementsCache revisions() {
+  public RequirementsCache revisions() {
     if (revisions == null) {
       revisions = new RequirementsCache(service);
     }
@@ -145,24 +156,50 @@ final class ServiceCondition {
   }
 
   /// Returns the condition of any task of the service.
-  Condition conditionOf(Task task) {
-    var state = task.getStatus().getState();
-    if (TaskStates.isTerminal(state)) {
+  public Condition conditionOf(Task task) {
+    if (TaskStates.isTerminal(task.getStatus().getState())) {
       return hasCrashed(task)
           ? CONDITION_FAILING
           : isReplaced(task) ? CONDITION_CHANGING : CONDITION_IDLE;
     }
     if (!TaskStates.wantsToRun(task)) {
-      return context.isLost(task) ? CONDITION_IDLE : CONDITION_CHANGING;
+      return SlotHistory.isLost(task, state) ? CONDITION_IDLE : CONDITION_CHANGING;
     }
     if (isRunning(task)) {
       return task.getRestarts() == 0 ? CONDITION_HEALTHY : afterRestart(task);
     }
-    var isStuck =
-        state == TaskState.TASK_STATE_RUNNING
-            || context.isLost(task)
-            || (SlotHistory.wasNeverAssigned(task) && !task.getStatus().getErr().isEmpty());
-    return isStuck || crashBefore(task) != null ? CONDITION_FAILING : CONDITION_CHANGING;
+    return isStuck(task) || crashBefore(task) != null ? CONDITION_FAILING : CONDITION_CHANGING;
+  }
+
+  /// Whether a task that should run, and is not well, won't get well by waiting a little.
+  private boolean isStuck(Task task) {
+    var status = task.getStatus();
+    if (SlotHistory.wasNeverAssigned(task) && waitsForVolumes(task)) {
+      return false;
+    }
+    return status.getState() == TaskState.TASK_STATE_RUNNING
+        || SlotHistory.isLost(task, state)
+        || (SlotHistory.wasNeverAssigned(task) && !status.getErr().isEmpty())
+        || isStalled(task);
+  }
+
+  /// A restart delay, a predecessor's stop and a health check have time limits of their own.
+  private boolean isStalled(Task task) {
+    return task.getDesiredState() == TaskState.TASK_STATE_RUNNING
+        && !task.getStatus().hasHealth()
+        && now.isAfter(Times.instant(task.getUpdatedAt()).plus(STALLED));
+  }
+
+  /// Whether a move, a backup or a restore has the replica's volumes.
+  private boolean waitsForVolumes(Task task) {
+    if (claims == null) {
+      claims =
+          VolumeJobs.unfinished(state).stream()
+              .flatMap(job -> job.getClaimsList().stream())
+              .filter(claim -> claim.getService().equals(service.getSpec().getName()))
+              .toList();
+    }
+    return claims.stream().anyMatch(claim -> claim.getSlotsList().contains(task.getSlot()));
   }
 
   /// Whether the task's node has stopped it by itself.
@@ -180,7 +217,7 @@ final class ServiceCondition {
 
   /// A task of a crash loop is not healthy between its crashes.
   private Condition afterRestart(Task task) {
-    var age = Times.instant(task.getRunningSince()).until(context.now);
+    var age = Times.instant(task.getRunningSince()).until(now);
     var crashed =
         age.compareTo(LOOP_MAX.multipliedBy(2).plus(STABLE)) > 0 ? null : crashBefore(task);
     if (crashed == null) {
@@ -197,9 +234,52 @@ final class ServiceCondition {
     return age.compareTo(ran.plus(FAILING_MARGIN)) > 0 ? CONDITION_DEGRADED : CONDITION_FAILING;
   }
 
+  /// Returns the text after the name of a task whose only problem is its predecessor's crash, or an
+  /// empty string. The text stays the same while the task waits, starts and runs, so that a crash
+  /// loop is readable.
+  public String restart(Task task) {
+    var crashed = crashBefore(task);
+    if (crashed == null
+        || !task.getStatus().getErr().isEmpty()
+        || SlotHistory.isLost(task, state)
+        || !ConditionCounts.isBad(conditionOf(task))) {
+      return "";
+    }
+    var error = JobRuns.isComplete(crashed) ? "exit code 0" : crashed.getStatus().getErr();
+    return (task.getRestarts() == 1
+            ? "was restarted"
+            : "was restarted " + task.getRestarts() + " times")
+        + (error.isEmpty() ? "" : "; the task before it ended: " + error);
+  }
+
+  /// Returns a task's name: `web.3`, or `agent.HOSTNAME` in a global service.
+  public String name(Task task) {
+    var node = state.node(task.getNodeId());
+    var place =
+        task.getSlot() != 0
+            ? Integer.toString(task.getSlot())
+            : node == null ? task.getNodeId() : NodeNames.of(node);
+    return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
+  }
+
+  /// Says in a sentence what is wrong with the worst task, or returns an empty string.
+  String worstTask() {
+    var worst =
+        tasks.stream()
+            .filter(rated -> ConditionCounts.isBad(rated.condition))
+            .min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition)));
+    if (worst.isEmpty()) {
+      return "";
+    }
+    var task = new WaitReasons(state).explained(worst.get().task);
+    var restart = restart(task);
+    var text = new SlotStatusText(state, service, revisions(), now);
+    return name(task) + " " + (restart.isEmpty() ? text.what(task) : restart) + ".";
+  }
+
   /// Returns the crashed task that this task replaces, an empty task if the history no longer has
   /// it, or null if this task is not a restart.
-  @Nullable Task crashBefore(Task task) {
+  private @Nullable Task crashBefore(Task task) {
     if (task.getRestarts() == 0) {
       return null;
     }
@@ -220,7 +300,7 @@ final class ServiceCondition {
         : null;
   }
 
-  private static Task later(Task a, Task b) {
+  static Task later(Task a, Task b) {
     return Times.compare(a.getCreatedAt(), b.getCreatedAt()) >= 0 ? a : b;
   }
 }

@@ -1,0 +1,71 @@
+package dev.skein.manager.stack.query;
+
+import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_FAILED;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_DEPLOYMENT_FAILED;
+
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.StackServiceState;
+import dev.skein.state.Kinds;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// Finds the stacks whose last deployment has failed, also if it was rolled back. Pure.
+public final class StackProblems {
+  private StackProblems() {}
+
+  public static List<Problem> of(Observation seen) {
+    return seen.state().objects(Kinds.STACK).values().stream()
+        .flatMap(stack -> of(stack, seen.now()))
+        .toList();
+  }
+
+  private static Stream<Problem> of(Stack stack, Instant now) {
+    var name = stack.getSpec().getName();
+    var latest = Stacks.latest(stack);
+    var repair = "Read \"skein stack logs %s\", and deploy again".formatted(name);
+    if (latest.getState() == DEPLOYMENT_STATE_FAILED) {
+      var orBack =
+          stack.getRevisionsCount() > 1 ? ", or run \"skein stack rollback " + name + "\"." : ".";
+      var cause = cause(name, latest, "failed");
+      return Stream.of(
+          Problems.failing(PROBLEM_TYPE_DEPLOYMENT_FAILED, "stack", name, cause, repair + orBack)
+              .setService(failedService(latest))
+              .build());
+    }
+    if (now.isAfter(Times.instant(latest.getCreatedAt()).plus(Problems.UNDONE_SHOWN))) {
+      return Stream.empty();
+    }
+    return stack.getRevisionsList().stream()
+        .filter(each -> each.getRollbackRevision() == latest.getNumber())
+        .map(
+            undone ->
+                Problems.degraded(
+                        PROBLEM_TYPE_DEPLOYMENT_FAILED,
+                        "stack",
+                        name,
+                        cause(name, undone, "failed and is rolled back"),
+                        repair + ".")
+                    .setService(failedService(undone))
+                    .build());
+  }
+
+  private static String cause(String stack, StackRevision revision, String outcome) {
+    return "Revision %d of stack %s %s: %s."
+        .formatted(revision.getNumber(), stack, outcome, revision.getMessage());
+  }
+
+  private static String failedService(StackRevision revision) {
+    return revision.getServicesList().stream()
+        .filter(each -> each.getState() == StackServiceState.STACK_SERVICE_STATE_FAILED)
+        .map(each -> each.getName())
+        .findFirst()
+        .orElse("");
+  }
+}

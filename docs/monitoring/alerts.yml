@@ -113,6 +113,15 @@ groups:
         annotations:
           summary: "The last scheduled backup is older than 8 days."
           description: "Run 'skein swarm backup' now, then see 'skein info'."
+  - name: skein-problems
+    rules:
+      - alert: SkeinProblem
+        expr: max without (instance, condition) (skein_problems{muted="false", root="true"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has a problem of the type {{ $labels.type }}."
+          description: "Run 'skein alert ls' for its cause and repair."
   - name: skein-services
     rules:
       - alert: SkeinServiceDown

@@ -261,3 +261,11 @@ tests:
       - expr: count by (job) (ALERTS{alertname="SkeinRepositoryCheckFailed",alertstate="firing"})
         eval_time: 1h
         exp_samples: [{labels: '{job="skein-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'skein_problems{type="backup-missing",muted="true",root="true",job="skein-good"}', values: 1x60}
+      - {series: 'skein_problems{type="node-down",muted="false",root="true",job="skein-bad"}', values: 1x60}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="SkeinProblem",alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{job="skein-bad"}', value: 1}]

@@ -80,7 +80,8 @@ final class ConditionCountsTest {
     var explained = ServiceExplanation.of(world.state(), world.service("db"), world.now());
     assertThat(condition("db")).isEqualTo(CONDITION_DEGRADED);
     assertThat(problems()).containsExactly(explained.getSlots(0).getSentence());
-    assertThat(user.service("db").getExplanation()).isEqualTo(explained);
+    assertThat(user.service("db").getExplanation().toBuilder().clearProblems().build())
+        .isEqualTo(explained);
   }
 
   @Test
@@ -213,7 +214,7 @@ final class ConditionCountsTest {
         .containsExactly("m2", 2, 2);
     assertThat(overview.getProblemsList())
         .extracting(Problem::getName)
-        .containsExactly("m1", "quorum", "db");
+        .containsExactly("m1", "db", "quorum");
     assertThat(overview.getNodesList())
         .extracting(NodeRow::getName)
         .containsExactly("m1", "m2", "m3", "a", "b");

@@ -27,9 +27,10 @@ public final class Answers {
           "secret", "/secrets",
           "volume", "/volumes");
 
-  /// The kinds whose answers are not recorded: no operation lists the first two, and a finished job
-  /// is removed after a day.
-  static final List<String> UNLISTED = List.of("stack_definition", "certificate", "volume_job");
+  /// The kinds whose answers are not recorded: no operation lists the first three, and a finished
+  /// job is removed after a day.
+  static final List<String> UNLISTED =
+      List.of("stack_definition", "certificate", "problem_record", "volume_job");
 
   /// Routes whose JSON is not only that of a protobuf message.
   private static final List<String> REPORTS =

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 final class ReleasedDataTest {
   /// The kinds that no `create` command makes.
   private static final Set<Object> IMPLICIT =
-      Set.of(Kinds.STACK_DEFINITION, Kinds.CLUSTER, Kinds.NODE, Kinds.TASK);
+      Set.of(Kinds.STACK_DEFINITION, Kinds.CLUSTER, Kinds.NODE, Kinds.TASK, Kinds.PROBLEM_RECORD);
 
   @ParameterizedTest
   @MethodSource("dev.skein.system.released.Release#all")

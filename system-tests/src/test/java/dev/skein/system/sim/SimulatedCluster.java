@@ -141,6 +141,7 @@ public final class SimulatedCluster {
     passUntil(START.plus(CHAOS));
     calmDown();
     awaitConvergence();
+    ProblemInvariant.check(state(), time.now());
     return commits;
   }
 

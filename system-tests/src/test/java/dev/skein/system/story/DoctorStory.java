@@ -148,6 +148,7 @@ abstract class DoctorStory extends LabStory {
     awaitFindings("m1", "m1 swarm FAILED this manager is locked");
     awaitFindings("w1", "no leader: 1 of 3 managers answer", "w1 swarm FAILED");
     awaitFindings("m2", "no leader: 1 of 3 managers answer", "only a leader can ask workers");
+    assertThat(cli("m2").ok("alert", "ls", "-q")).startsWith("quorum-lost/quorum");
     assertThat(cli("m2").run("doctor").code()).isEqualTo(ExitCode.FAILURE);
     var files = bundle("m2");
     assertThat(files.get("state/service.jsonl")).contains("registry.invalid/app");

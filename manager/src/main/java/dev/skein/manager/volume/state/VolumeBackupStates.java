@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -94,25 +93,9 @@ public final class VolumeBackupStates {
 
   /// The volumes of all present replicas, also on nodes that are down or removed.
   public List<Status> all() {
-    return onNodesWith(_ -> true);
-  }
-
-  /// Returns the entries of [#all] whose backup has failed or is overdue. Reads only nodes with
-  /// backups.
-  public List<Status> bad() {
-    var tried = jobs.keySet().stream().map(List::getFirst).collect(Collectors.toSet());
-    Predicate<String> hasBackups =
-        name -> {
-          var service = state.serviceByName(name);
-          return service != null && (service.getSpec().hasVolumeBackup() || tried.contains(name));
-        };
-    return onNodesWith(hasBackups).stream().filter(it -> it.health().isBad()).toList();
-  }
-
-  private List<Status> onNodesWith(Predicate<String> service) {
     var all = new ArrayList<Status>();
     for (var node : VolumeClaimHolders.of(state)) {
-      if (node.getVolumeClaimsList().stream().map(VolumeClaim::getService).noneMatch(service)) {
+      if (node.getVolumeClaimsCount() == 0) {
         continue;
       }
       for (var group : VolumeGroup.allOn(state, node.getId())) {

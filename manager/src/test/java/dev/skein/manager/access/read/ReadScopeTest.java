@@ -67,7 +67,8 @@ class ReadScopeTest {
   @Test
   void aKindThatIsNotListedIsForAdmins() {
     assertThat(Kinds.ALL.stream().filter(kind -> !sees(viewer(), kind)).map(Kind::toString))
-        .containsExactlyInAnyOrder("stack_definition", "certificate", "user", "token");
+        .containsExactlyInAnyOrder(
+            "stack_definition", "certificate", "user", "token", "alert_channel", "problem_record");
     assertThat(Kinds.ALL).allMatch(kind -> sees(sight(UserRole.USER_ROLE_ADMIN), kind));
     assertThat(Kinds.ALL).noneMatch(kind -> sees(sight(UserRole.USER_ROLE_UNSPECIFIED), kind));
   }

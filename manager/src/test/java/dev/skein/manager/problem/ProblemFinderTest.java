@@ -1,0 +1,262 @@
+package dev.skein.manager.problem;
+
+import static dev.skein.manager.plan.World.replicated;
+import static java.time.Duration.ofDays;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.admission.Specs;
+import dev.skein.manager.plan.World;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.service.query.ServiceExplanation;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.ManagerStatus;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
+import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
+import dev.skein.state.ratis.PeerStatus;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/// What the finders make of the work of the real planners.
+final class ProblemFinderTest {
+  private final World world = new World().cluster(5).nodes("a", "b");
+  private final List<PeerStatus> peers = new ArrayList<>();
+
+  @BeforeEach
+  void raiseTheLevel() {
+    var cluster = world.state().cluster().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
+    world.change(ChangeSets.update(cluster.build()));
+  }
+
+  private List<Problem> problems() {
+    return ProblemFinder.of(new Observation(world.state(), Map.of(), peers, world.now()));
+  }
+
+  private List<String> ids() {
+    return ids(problems());
+  }
+
+  private static List<String> ids(List<Problem> problems) {
+    return problems.stream()
+        .map(it -> it.getId() + (it.getCausedBy().isEmpty() ? "" : " < " + it.getCausedBy()))
+        .toList();
+  }
+
+  private void manager(String name, boolean answers) {
+    world.node(
+        name, node -> node.setManagerStatus(ManagerStatus.newBuilder().setRaftId("raft-" + name)));
+    peers.add(Specs.peer(name, peers.isEmpty(), answers));
+  }
+
+  private static ServiceSpec.Builder pinned(String name, String node) {
+    var spec = replicated(name, 1);
+    spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.hostname==" + node);
+    return spec;
+  }
+
+  @Test
+  void anHourOfUpdatesScalingAndDrainsHasNoProblem() {
+    var agent = replicated("agent", 1);
+    agent.getModeBuilder().getGlobalBuilder();
+    var first = replicated("api", 3);
+    first.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    world.create(agent).create(first).create(replicated("web", 4));
+    for (var minute = 0; minute < 60; minute++) {
+      switch (minute % 6) {
+        case 0 -> world.newArgs("web", "v" + minute).newArgs("agent", "v" + minute);
+        case 1 -> world.scale("web", minute % 7);
+        case 2 -> world.drain("a").newArgs("api", "v" + minute);
+        case 3 -> world.changeLeader();
+        case 4 -> world.availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE);
+        default -> world.scale("web", 5);
+      }
+      for (var step = 0; step < 12; step++) {
+        world.pass(ofSeconds(5));
+        assertThat(ids()).as("minute %d", minute).isEmpty();
+        world.work();
+      }
+    }
+  }
+
+  @Test
+  void aDeadNodeIsTheOneCauseOfAllThatItBreaks() {
+    manager("a", true);
+    manager("b", true);
+    assertThat(ids()).containsExactly("two-managers/quorum");
+    manager("c", false);
+    var agent = replicated("agent", 1);
+    agent.getModeBuilder().getGlobalBuilder();
+    world.create(agent).create(pinned("db", "c")).create(replicated("web", 3)).work();
+    world.create(pinned("typo", "nowhere")).work();
+
+    world.nodeState("c", NodeState.NODE_STATE_DOWN).passWorking(ofMinutes(1));
+
+    assertThat(ids())
+        .startsWith("node-down/c", "replicas-failing/typo")
+        .contains(
+            "replicas-failing/db < node-down/c", "quorum-without-reserve/quorum < node-down/c")
+        .filteredOn(id -> !id.endsWith("< node-down/c"))
+        .hasSize(2);
+  }
+
+  @Test
+  void aCrashLoopIsOneProblemThroughAllItsCycles() {
+    world.create(replicated("web", 1)).work();
+    for (var crash = 0; crash < 8; crash++) {
+      world.fail(world.slot("web", 1)).settle();
+      for (var ran = 0; ran < 20; ran += world.running("web").size()) {
+        assertThat(ids()).containsExactly("replicas-failing/web");
+        world.passWorking(ofSeconds(1));
+      }
+    }
+    world.passWorking(ofMinutes(2));
+    assertThat(ids()).isEmpty();
+  }
+
+  @Test
+  void aStartThatMakesNoProgressBecomesAProblem() {
+    world.create(replicated("web", 1)).settle().pass(ofMinutes(14));
+    assertThat(ids()).isEmpty();
+    world.pass(ofMinutes(2));
+    assertThat(problems())
+        .singleElement()
+        .extracting(Problem::getCause)
+        .asString()
+        .contains("has not begun");
+  }
+
+  @Test
+  void aScheduledJobFailsUntilARunSucceeds() {
+    var spec = replicated("report", 1);
+    spec.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(1).setMaxConcurrent(1);
+    spec.getScheduleBuilder().setExpression("@hourly");
+    World.restartPolicy(spec).setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    world.create(spec).passWorking(ofMinutes(61));
+    world.fail(world.running("report").getFirst()).work();
+    assertThat(ids()).containsExactly("job-failed/report");
+
+    world.passWorking(ofMinutes(60));
+    assertThat(world.running("report")).hasSize(1);
+    assertThat(ids()).containsExactly("job-failed/report");
+
+    world.complete(world.running("report").getFirst()).work();
+    assertThat(ids()).isEmpty();
+  }
+
+  @Test
+  void anUpdateThatRolledItselfBackIsAProblemForADay() {
+    var spec = replicated("web", 1);
+    spec.getUpdateConfigBuilder().setFailureAction(FailureAction.FAILURE_ACTION_ROLLBACK);
+    world.create(spec).work().newArgs("web", "v2").work();
+    world.fail(world.slot("web", 1)).passWorking(ofMinutes(5));
+    assertThat(ids()).containsExactly("update-failed/web");
+    world.passWorking(ofDays(1));
+    assertThat(ids()).isEmpty();
+  }
+
+  @Test
+  void aFailedDeploymentAndItsFailingServiceAreOneCause() {
+    world.create(pinned("shop_db", "nowhere").putLabels(Stacks.LABEL, "shop")).work();
+    var stack = Stack.newBuilder().setId("s");
+    stack.getSpecBuilder().setName("shop");
+    stack
+        .addRevisionsBuilder()
+        .setNumber(1)
+        .setState(DeploymentState.DEPLOYMENT_STATE_FAILED)
+        .addServicesBuilder()
+        .setName("shop_db")
+        .setState(StackServiceState.STACK_SERVICE_STATE_FAILED);
+    world.change(ChangeSets.create(Kinds.STACK, stack.build()));
+    assertThat(ids())
+        .containsExactly(
+            "replicas-failing/shop_db", "deployment-failed/shop < replicas-failing/shop_db");
+  }
+
+  @Test
+  void aMuteCoversItsSubjectAndWhatFollowsUntilItEnds() {
+    world.create(pinned("db", "a")).create(pinned("typo", "nowhere")).work();
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).work();
+    var all = List.of("a", "typo", "db");
+    var muted =
+        Map.of(
+            "", all,
+            "a", List.of("a", "db"),
+            "replicas-failing", List.of("typo", "db"),
+            "replicas-failing/db", List.of("db"),
+            "other", List.<String>of());
+    muted.forEach(
+        (subject, names) -> {
+          var cluster = world.state().cluster().toBuilder().clearAlertMutes();
+          cluster
+              .addAlertMutesBuilder()
+              .setSubject(subject)
+              .setUntil(Times.timestamp(world.now().plusSeconds(5)));
+          world.change(ChangeSets.update(cluster.build()));
+          assertThat(problems().stream().filter(Problem::hasMutedUntil).map(Problem::getName))
+              .isEqualTo(names);
+          world.elapse(ofSeconds(5));
+          assertThat(problems()).noneMatch(Problem::hasMutedUntil);
+        });
+  }
+
+  @Test
+  void aUserSeesOnlyTheProblemsOfTheirStacksAndAViewerNoValues() {
+    var secret = "open-sesame-0123456789";
+    for (var name : List.of("mine", "theirs")) {
+      var spec = replicated(name, 1).putLabels(Stacks.LABEL, name);
+      spec.getTaskTemplateBuilder().getContainerSpecBuilder().addEnv("KEY=" + secret);
+      world.create(spec).work();
+      world
+          .report(world.slot(name, 1), TaskState.TASK_STATE_FAILED, (secret + " ").repeat(30))
+          .settle();
+    }
+    var user = Principal.newBuilder().setRole(UserRole.USER_ROLE_DEPLOYER).addStacks("mine");
+    assertThat(ReadScope.of(user.build(), world.state()).shown(problems()))
+        .singleElement()
+        .matches(it -> it.getName().equals("mine") && it.getCause().contains(secret));
+    var viewer = ReadScope.of(user.setRole(UserRole.USER_ROLE_VIEWER).build(), world.state());
+    assertThat(viewer.shown(problems()))
+        .singleElement()
+        .asString()
+        .contains("skein service logs mine")
+        .doesNotContain("open");
+  }
+
+  @Test
+  void aServiceWhoseRouteFailsIsNotAsDesired() {
+    world.create(replicated("web", 1)).work();
+    var route =
+        Problems.failing(
+                ProblemType.PROBLEM_TYPE_ROUTE_UNANSWERED, "route", "x", "Refused.", "Fix.")
+            .setService("web")
+            .build();
+    var explained =
+        ServiceExplanation.shown(
+            ReadScope.all(world.state()), world.service("web"), List.of(route), world.now());
+    assertThat(explained.getAsDesired()).isFalse();
+    assertThat(explained.getSentencesList())
+        .containsExactly("Service web has a problem: 1 of 1 tasks are running.", "Refused. Fix.");
+  }
+}

@@ -2,6 +2,7 @@ package dev.skein.manager.dashboard;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.capacity.stats.ClusterStats;
+import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
@@ -72,7 +73,9 @@ public final class DashboardService extends ViewsGrpc.ViewsImplBase {
   /// Summarizes this manager's own state for the current caller. Needs no leader.
   public LastKnown lastKnown() throws Rejection {
     var scope = ReadScope.current(store.state());
-    return LastKnownView.of(new ViewContext(scope, Map.of(), peers.get(), clock.instant()));
+    var seen = new Observation(scope.state(), Map.of(), peers.get(), clock.instant());
+    return LastKnownView.of(
+        new ViewContext(scope, seen, () -> ProblemFinder.ofState(seen.state(), seen.now())));
   }
 
   @Override

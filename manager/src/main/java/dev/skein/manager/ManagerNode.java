@@ -8,6 +8,11 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.LegacyLeader;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.alert.control.AlertService;
+import dev.skein.manager.alert.notify.AlertSource;
+import dev.skein.manager.alert.notify.LeaderAlerts;
+import dev.skein.manager.alert.notify.LeaderlessAlerts;
+import dev.skein.manager.alert.notify.Notifier;
+import dev.skein.manager.alert.send.AlertMessages;
 import dev.skein.manager.alert.send.ChannelSender;
 import dev.skein.manager.backup.BackupScheduler;
 import dev.skein.manager.backup.RepositoryWriter;
@@ -86,6 +91,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -126,6 +132,10 @@ public final class ManagerNode implements AutoCloseable {
   private final LeaderChannel leader;
   private final EventLog events;
   private final ProblemTracker problems;
+
+  /// Runs whether this manager leads or not.
+  private final Notifier quorumNotifier;
+
   private final DashboardService views;
   private final DispatcherService dispatcher;
   private final LoopMetrics planning;
@@ -186,12 +196,30 @@ public final class ManagerNode implements AutoCloseable {
     var upgrades =
         new UpgradeService(config, store, mutations, raft::peers, roster::lead, dispatcher::send);
     var alertSender = new ChannelSender(System.getenv());
+    Function<AlertSource, Notifier> notifier =
+        source ->
+            new Notifier(
+                source,
+                alertSender,
+                calls,
+                () -> AlertMessages.blank(store.state(), ids.next(), config.clock().instant()),
+                config.clock(),
+                config.steadyClock());
+    quorumNotifier =
+        notifier.apply(
+            new LeaderlessAlerts(
+                store,
+                config.nodeId(),
+                () -> raft.leader().isPresent(),
+                config.alerts(),
+                config.clock()));
     this.duties =
         List.of(
             new Planning(ids),
             stats,
             dispatcher,
             problems,
+            notifier.apply(new LeaderAlerts(store, problems, config.clock())),
             execs,
             upgrades,
             usage.recording(stats),
@@ -232,7 +260,7 @@ public final class ManagerNode implements AutoCloseable {
             new CapacityService(store, usage.store(), questions, mutations, ids, config.clock()),
             new TransferService(store::state, raft::isLeader),
             auditTrail,
-            new AlertService(store, mutations, alertSender, List::of, ids, config.clock()),
+            new AlertService(store, mutations, alertSender, problems::current, ids, config.clock()),
             new TokenService(store, mutations, config.random(), config.clock()),
             views,
             new ControlService(
@@ -262,6 +290,7 @@ public final class ManagerNode implements AutoCloseable {
       localChannel = InProcessChannelBuilder.forName(localName()).executor(calls).build();
       remote = serveOthers();
       usage.start();
+      quorumNotifier.begin();
     } catch (IOException e) {
       close();
       throw e;
@@ -415,6 +444,7 @@ public final class ManagerNode implements AutoCloseable {
     if (raft.isLeader()) {
       handOver();
     }
+    quorumNotifier.end();
     stop(remote);
     stop(local);
     if (localChannel != null) {

@@ -16,6 +16,11 @@ public interface ClusterStore {
   /// call. Fails with a [StoreException].
   CompletableFuture<ClusterState> read();
 
+  /// Whether many of this manager's recent proposals were slow.
+  default boolean isSlow() {
+    return false;
+  }
+
   /// Watches from the current state on.
   default Watch watch() {
     return watch(() -> {});

@@ -18,6 +18,7 @@ import java.util.function.LongSupplier;
 /// @param connectionsMax maximum concurrent connections to that server
 /// @param raft settings of this member of the Raft group
 /// @param usage the directory for the history of usage
+/// @param alerts the directory for what this manager has told the channels of a lost quorum
 /// @param server TLS credentials for incoming connections; clients may have no certificate
 /// @param rootCheck refuses calls on connections whose certificate is not trusted any more
 /// @param client TLS credentials for connections to other managers
@@ -29,6 +30,7 @@ public record ManagerConfig(
     int connectionsMax,
     RaftConfig raft,
     Path usage,
+    Path alerts,
     ServerCredentials server,
     ServerInterceptor rootCheck,
     ChannelCredentials client,

@@ -1,5 +1,6 @@
 package dev.skein.manager.problem;
 
+import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.member.query.QuorumProblems;
@@ -35,7 +36,8 @@ public final class ProblemFinder {
           StackProblems::of,
           ClusterBackupProblems::of,
           VolumeProblems::of,
-          ImageProblems::of);
+          ImageProblems::of,
+          ChannelProblems::of);
 
   private ProblemFinder() {}
 

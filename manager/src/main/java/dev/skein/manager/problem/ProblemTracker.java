@@ -1,6 +1,7 @@
 package dev.skein.manager.problem;
 
 import dev.skein.manager.leader.LeaderThread;
+import dev.skein.manager.member.query.QuorumProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.rpc.UnaryResponse;
@@ -156,7 +157,11 @@ public final class ProblemTracker extends LeaderThread {
     if (before != null) {
       earlier.addAll(before.problems);
     }
-    var assumed = isSettled ? List.<Problem>of() : ProblemRecords.reported(seen.state());
+    var assumed =
+        new ArrayList<Problem>(isSettled ? List.of() : ProblemRecords.reported(seen.state()));
+    if (store.isSlow()) {
+      assumed.add(QuorumProblems.slow(seen));
+    }
     var problems = ProblemFinder.after(earlier, seen, assumed);
     var end = nanoTime.getAsLong();
     return new Look(problems, seen.state().index(), isSettled, first, end, end - start);

@@ -63,6 +63,11 @@ public final class DaemonFiles {
     return root.resolve("usage");
   }
 
+  /// What a manager has told each channel of a lost quorum.
+  public Path alerts() {
+    return root.resolve("alerts");
+  }
+
   /// The data keys, wrapped.
   public Path keys() {
     return root.resolve("data-keys");
@@ -141,7 +146,7 @@ public final class DaemonFiles {
   /// This node's membership; empty outside a swarm.
   ///
   /// @throws IOException if the record is damaged, from a newer program, or missing beside a node's
-  ///     state
+  ///   state
   public Optional<NodeRecord> readRecord() throws IOException {
     if (!Files.exists(record())) {
       if (OfflineRaftState.hasState(raft()) || hasMembersWorker()) {
@@ -215,6 +220,7 @@ public final class DaemonFiles {
   public void forgetRaft() throws IOException {
     OfflineRaftState.forget(raft());
     FileTree.delete(usage());
+    FileTree.delete(alerts());
     Files.deleteIfExists(keys());
     DurableFile.sync(root);
   }

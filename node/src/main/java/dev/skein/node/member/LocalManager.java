@@ -204,6 +204,7 @@ public final class LocalManager {
                 OpenFiles.here().rpcConnections(),
                 raft,
                 files.usage(),
+                files.alerts(),
                 tls.serverCredentials(),
                 new RootRotationCheck(tls),
                 tls.channelCredentials(),

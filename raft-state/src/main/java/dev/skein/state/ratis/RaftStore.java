@@ -21,6 +21,7 @@ public final class RaftStore implements ClusterStore {
   private final RaftNode node;
   private final ClusterStateMachine machine;
   private final LatencyHistogram commits = new LatencyHistogram();
+  private final SlowCommits slow = new SlowCommits();
   private final LongAdder failures = new LongAdder();
 
   /// Wraps a running node, which its owner closes.
@@ -52,7 +53,9 @@ public final class RaftStore implements ClusterStore {
                 failures.increment();
                 throw new CompletionException(failure);
               }
-              commits.addNanos(node.nanoTime() - began);
+              var end = node.nanoTime();
+              commits.addNanos(end - began);
+              slow.add(began, end);
               return switch ((ChangeOutcome) applied.result()) {
                 case ChangeOutcome.Accepted() -> applied.index();
                 case ChangeOutcome.Conflict(var message) ->
@@ -70,6 +73,11 @@ public final class RaftStore implements ClusterStore {
   @Override
   public Watch watch(Runnable available) {
     return machine.watch(available);
+  }
+
+  @Override
+  public boolean isSlow() {
+    return slow.areFrequent(node.nanoTime());
   }
 
   /// Reports this manager's proposals.

@@ -4,6 +4,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_MANAGER_UNREACHABLE;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_QUORUM_LOST;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_QUORUM_WITHOUT_RESERVE;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_SLOW_WRITES;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_TWO_MANAGERS;
 
 import dev.skein.manager.node.NodeNames;
@@ -70,6 +71,20 @@ public final class QuorumProblems {
                 .formatted(names(others));
     return Problems.failing(PROBLEM_TYPE_QUORUM_LOST, "cluster", "quorum", cause, repair)
         .setSince(Times.timestamp(since))
+        .build();
+  }
+
+  /// Describes a leader whose commits are slow again and again.
+  public static Problem slow(Observation seen) {
+    var leader = names(managers(seen.state()).stream().filter(seen::leads).toList());
+    return Problems.degraded(
+            PROBLEM_TYPE_SLOW_WRITES,
+            "cluster",
+            "quorum",
+            "Writes are slow at the leader %s: its disk, processors or network can't keep up."
+                .formatted(leader),
+            "Run \"skein doctor\" to find the slow part, and let another manager lead with"
+                + " \"skein node lead NODE\".")
         .build();
   }
 

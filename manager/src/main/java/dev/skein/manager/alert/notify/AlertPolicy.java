@@ -1,0 +1,190 @@
+package dev.skein.manager.alert.notify;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AlertChannelStatus;
+import dev.skein.proto.v1.AlertMessage;
+import dev.skein.proto.v1.Condition;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ToldProblem;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// Decides what one channel is told, and when. It has no effects. Owned by one thread.
+final class AlertPolicy {
+  /// The most problems, and the most recoveries, that a message lists. It counts the others.
+  static final int LISTED_MAX = 30;
+
+  /// Each return of a problem multiplies the time for which it must be gone to count as ended.
+  private static final int RETURN_FACTOR = 4;
+
+  private static final Duration GONE_MAX = Duration.ofHours(1);
+
+  /// A problem that comes back later than this is a new one.
+  private static final Duration REMEMBERED = Duration.ofHours(6);
+
+  /// Only this many entries keep their causes, which a recovery repeats.
+  private static final int CAUSES_MAX = 50;
+
+  /// Keeps the channel within an object's size. It has room for more than 1,000 problems.
+  private static final int TOLD_BYTES_MAX = 160 << 10;
+
+  private final Duration after;
+  private final ProblemSightings sightings;
+
+  /// @param after how long a problem must last
+  AlertPolicy(Duration after) {
+    this.after = after;
+    this.sightings = new ProblemSightings(after);
+  }
+
+  /// Looks at the list, and returns the status with all that is due added to its pending message.
+  /// The status is unchanged if nothing is due, and the caller may discard the result.
+  ///
+  /// @param problems with their causes first
+  /// @param blank makes an empty message with a new id
+  AlertChannelStatus next(
+      AlertChannelStatus status,
+      List<Problem> problems,
+      Instant steady,
+      Instant wall,
+      Supplier<AlertMessage.Builder> blank) {
+    var told = new LinkedHashMap<String, ToldProblem>();
+    status.getToldList().stream()
+        .filter(it -> !it.hasEndedAt() || !isForgotten(it, wall))
+        .forEach(it -> told.put(it.getProblem().getId(), it));
+    var present = problems.stream().map(Problem::getId).collect(Collectors.toSet());
+    var causes = problems.stream().filter(it -> !present.contains(it.getCausedBy())).toList();
+    var missed = new HashSet<>(told.keySet());
+    missed.removeAll(present);
+    sightings.see(causes, missed, steady, wall);
+
+    var unknown = causes.stream().filter(it -> isNews(it, told, wall)).toList();
+    var ended = told.values().stream().filter(this::hasEnded).toList();
+    if (ended.isEmpty()
+        && unknown.stream().noneMatch(it -> sightings.hasLasted(it.getId(), after))) {
+      return status;
+    }
+    var recovered = ended.stream().map(it -> end(it, told, wall)).toList();
+    // Problems that have begun at about the same time share a message.
+    var begun =
+        remember(
+            unknown.stream()
+                .filter(it -> sightings.hasLasted(it.getId(), after.dividedBy(2)))
+                .toList(),
+            told);
+    if (begun.isEmpty() && recovered.isEmpty()) {
+      return status;
+    }
+    var message = merged(blank.get(), status.getPending(), following(begun, problems), recovered);
+    return status.toBuilder().clearTold().addAllTold(told.values()).setPending(message).build();
+  }
+
+  private static boolean isForgotten(ToldProblem entry, Instant wall) {
+    return Times.instant(entry.getEndedAt()).plus(REMEMBERED).isBefore(wall);
+  }
+
+  /// A problem that the channel knows is news again only if it has become a failure.
+  private static boolean isNews(Problem problem, Map<String, ToldProblem> told, Instant wall) {
+    if (Times.instant(problem.getMutedUntil()).isAfter(wall)) {
+      return false;
+    }
+    var entry = told.get(problem.getId());
+    return entry == null
+        || entry.hasEndedAt()
+        || (problem.getCondition() == Condition.CONDITION_FAILING
+            && entry.getProblem().getCondition() != Condition.CONDITION_FAILING);
+  }
+
+  private boolean hasEnded(ToldProblem entry) {
+    var gone = sightings.goneFor(entry.getProblem().getId());
+    var needed = after;
+    for (var i = 0; i < entry.getReturns() && needed.compareTo(GONE_MAX) < 0; i++) {
+      needed = needed.plusSeconds(1).multipliedBy(RETURN_FACTOR);
+    }
+    return !entry.hasEndedAt()
+        && gone != null
+        && (gone.compareTo(needed) >= 0 || gone.compareTo(GONE_MAX) >= 0);
+  }
+
+  /// Records the end of a problem, and returns the problem as a recovery shows it.
+  private Problem end(ToldProblem entry, Map<String, ToldProblem> told, Instant wall) {
+    var id = entry.getProblem().getId();
+    told.put(
+        id,
+        entry.toBuilder()
+            .setProblem(Problem.newBuilder().setId(id))
+            .setEndedAt(Times.timestamp(wall))
+            .build());
+    var gone = sightings.goneFor(id);
+    var until = gone == null ? wall : wall.minus(gone);
+    return entry.getProblem().toBuilder().setUntil(Times.timestamp(until)).build();
+  }
+
+  /// Records the problems as told, and returns those that had room. The others wait for room.
+  private static List<Problem> remember(List<Problem> problems, Map<String, ToldProblem> told) {
+    var bytes = told.values().stream().mapToInt(ToldProblem::getSerializedSize).sum();
+    var remembered = new ArrayList<Problem>();
+    for (var problem : problems) {
+      var brief = problem.toBuilder().clearText().clearRepair().clearMutedUntil();
+      if (told.size() >= CAUSES_MAX) {
+        brief.setCause(problem.getId());
+      }
+      var entry = ToldProblem.newBuilder().setProblem(brief);
+      var earlier = told.get(problem.getId());
+      if (earlier != null) {
+        entry.setReturns(earlier.getReturns() + (earlier.hasEndedAt() ? 1 : 0));
+      }
+      bytes += entry.build().getSerializedSize();
+      if (bytes <= TOLD_BYTES_MAX) {
+        told.put(problem.getId(), entry.build());
+        remembered.add(problem);
+      }
+    }
+    return remembered;
+  }
+
+  /// Returns the causes, and after them all problems that follow from them.
+  private static List<Problem> following(List<Problem> causes, List<Problem> all) {
+    var listed = new ArrayList<Problem>();
+    var level = causes;
+    while (!level.isEmpty() && listed.size() < all.size()) {
+      listed.addAll(level);
+      var ids = ids(level);
+      level = all.stream().filter(it -> ids.contains(it.getCausedBy())).toList();
+    }
+    return listed;
+  }
+
+  /// A message that could not be sent takes up the news, so an outage of a receiver loses nothing.
+  private static AlertMessage.Builder merged(
+      AlertMessage.Builder message,
+      AlertMessage unsent,
+      List<Problem> begun,
+      List<Problem> recovered) {
+    var problems = joined(begun, unsent.getProblemsList(), ids(begun));
+    var superseded = ids(Stream.concat(begun.stream(), recovered.stream()).toList());
+    var recoveries = joined(recovered, unsent.getRecoveredList(), superseded);
+    message.addAllProblems(problems.stream().limit(LISTED_MAX).toList());
+    message.addAllRecovered(recoveries.stream().limit(LISTED_MAX).toList());
+    var listed = message.getProblemsCount() + message.getRecoveredCount();
+    return message.setOmitted(unsent.getOmitted() + problems.size() + recoveries.size() - listed);
+  }
+
+  private static List<Problem> joined(List<Problem> news, List<Problem> older, Set<String> left) {
+    var kept = older.stream().filter(it -> !left.contains(it.getId()));
+    return Stream.concat(news.stream(), kept).toList();
+  }
+
+  private static Set<String> ids(List<Problem> problems) {
+    return problems.stream().map(Problem::getId).collect(Collectors.toSet());
+  }
+}

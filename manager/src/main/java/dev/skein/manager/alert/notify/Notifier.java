@@ -1,0 +1,150 @@
+package dev.skein.manager.alert.notify;
+
+import dev.skein.manager.alert.send.AlertSender;
+import dev.skein.manager.leader.LeaderThread;
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AlertChannel;
+import dev.skein.proto.v1.AlertChannelStatus;
+import dev.skein.proto.v1.AlertFormat;
+import dev.skein.proto.v1.AlertMessage;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
+import io.grpc.StatusException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Tells each channel of a source's problems. A message is stored before it is sent.
+public final class Notifier extends LeaderThread {
+  private static final Logger LOG = LoggerFactory.getLogger(Notifier.class);
+  private static final Duration PERIOD = Duration.ofSeconds(1);
+  private static final Duration HEARTBEAT_PERIOD = Duration.ofMinutes(1);
+  private static final Duration SPACING_MAX = Duration.ofSeconds(30);
+
+  private final AlertSource source;
+  private final AlertSender sender;
+  private final Executor threads;
+  private final Supplier<AlertMessage.Builder> blank;
+  private final InstantSource clock;
+  private final InstantSource steadyClock;
+
+  /// @param threads gives each attempt to send a thread of its own
+  /// @param blank makes an empty message with a new id
+  public Notifier(
+      AlertSource source,
+      AlertSender sender,
+      Executor threads,
+      Supplier<AlertMessage.Builder> blank,
+      InstantSource clock,
+      InstantSource steadyClock) {
+    super("notifier");
+    this.source = source;
+    this.sender = sender;
+    this.threads = threads;
+    this.blank = blank;
+    this.clock = clock;
+    this.steadyClock = steadyClock;
+  }
+
+  @Override
+  protected void run() throws InterruptedException {
+    var served = new HashMap<String, Served>();
+    try {
+      do {
+        round(served);
+      } while (pause(PERIOD));
+    } finally {
+      served.values().forEach(each -> each.delivery.cancel());
+    }
+  }
+
+  /// @param served the channels of the earlier rounds, by their ids
+  void round(Map<String, Served> served) throws InterruptedException {
+    var channels = source.channels();
+    served.keySet().retainAll(channels.stream().map(AlertChannel::getId).toList());
+    var problems = channels.isEmpty() ? null : source.problems();
+    for (var channel : channels) {
+      try {
+        served.computeIfAbsent(channel.getId(), _ -> new Served(channel)).step(channel, problems);
+      } catch (StatusException e) {
+        LOG.debug("channel {} waits for the next round: {}", channel.getId(), e.getMessage());
+      }
+    }
+  }
+
+  /// What the notifier remembers of a channel between its rounds.
+  final class Served {
+    private final ChannelDelivery delivery = new ChannelDelivery(sender, threads);
+    private final AlertPolicy policy;
+
+    /// The least time between two messages.
+    private final Duration spacing;
+
+    private Instant quietUntil = Instant.MIN;
+
+    private Served(AlertChannel channel) {
+      var after = Times.duration(channel.getSpec().getAfter());
+      policy = new AlertPolicy(after);
+      spacing =
+          isHeartbeat(channel) ? HEARTBEAT_PERIOD : Collections.min(List.of(after, SPACING_MAX));
+    }
+
+    private void step(AlertChannel channel, @Nullable List<Problem> problems)
+        throws StatusException, InterruptedException {
+      var now = steadyClock.instant();
+      var status = channel.getStatus();
+      var due = due(channel, problems, now);
+      var outcome = delivery.outcome(status, clock.instant());
+      if (outcome != null) {
+        if (!outcome.equals(status)) {
+          source.store(channel, outcome);
+        }
+        delivery.finish(outcome.hasFailingSince(), now);
+        if (outcome.hasFailingSince() && !status.hasFailingSince()) {
+          LOG.warn("channel {} fails: {}", channel.getSpec().getName(), outcome.getError());
+        }
+      } else if (!delivery.isBusy()) {
+        if (!now.isBefore(quietUntil) && !due.equals(status)) {
+          source.store(channel, due);
+          quietUntil = now.plus(spacing);
+          status = due;
+        }
+        if (status.hasPending()) {
+          delivery.send(channel.getSpec(), status.getPending(), now);
+        }
+      }
+    }
+
+    /// A heartbeat is a message without contents. Storing it proves that there is a quorum.
+    private AlertChannelStatus due(
+        AlertChannel channel, @Nullable List<Problem> problems, Instant now) {
+      var status = channel.getStatus();
+      if (isHeartbeat(channel)) {
+        return now.isBefore(quietUntil)
+            ? status
+            : status.toBuilder().setPending(blank.get()).build();
+      }
+      if (problems == null) {
+        return status;
+      }
+      // By the time that a channel can be told of its own failure, the failure has ended.
+      var own = Problems.id(ProblemType.PROBLEM_TYPE_CHANNEL_FAILING, channel.getSpec().getName());
+      var others = problems.stream().filter(it -> !it.getId().equals(own)).toList();
+      return policy.next(status, others, now, clock.instant(), blank);
+    }
+  }
+
+  static boolean isHeartbeat(AlertChannel channel) {
+    return channel.getSpec().getFormat() == AlertFormat.ALERT_FORMAT_HEARTBEAT;
+  }
+}

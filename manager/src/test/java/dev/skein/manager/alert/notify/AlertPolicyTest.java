@@ -1,0 +1,217 @@
+package dev.skein.manager.alert.notify;
+
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPLICAS_FAILING;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AlertChannelStatus;
+import dev.skein.proto.v1.AlertMessage;
+import dev.skein.proto.v1.Condition;
+import dev.skein.proto.v1.Problem;
+import dev.skein.state.StateLimits;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class AlertPolicyTest {
+  private static final Duration AFTER = Duration.ofSeconds(30);
+  private static final Instant START = Instant.parse("2026-03-01T10:00:00Z");
+
+  private final List<AlertMessage> sent = new ArrayList<>();
+  private AlertPolicy policy = new AlertPolicy(AFTER);
+  private AlertChannelStatus status = AlertChannelStatus.getDefaultInstance();
+  private Instant now = START;
+  private Duration clockError = Duration.ZERO;
+  private boolean receiverWorks = true;
+
+  private static Problem node(String name) {
+    return Problems.failing(PROBLEM_TYPE_NODE_DOWN, "node", name, "It is down.", "Start it.")
+        .setSince(Times.timestamp(START))
+        .build();
+  }
+
+  private static Problem service(String name, String causedBy) {
+    return Problems.degraded(PROBLEM_TYPE_REPLICAS_FAILING, "service", name, "It fails.", "Look.")
+        .setCausedBy(causedBy)
+        .build();
+  }
+
+  private void pass(int seconds, Problem... problems) {
+    for (var i = 0; i < seconds; i++) {
+      var wall = now.plus(clockError);
+      status = policy.next(status, List.of(problems), now, wall, AlertMessage::newBuilder);
+      if (status.hasPending() && receiverWorks) {
+        sent.add(status.getPending());
+        status = status.toBuilder().clearPending().build();
+      }
+      now = now.plusSeconds(1);
+    }
+  }
+
+  private List<String> messages() {
+    return sent.stream()
+        .map(
+            message ->
+                Stream.concat(
+                        message.getProblemsList().stream().map(it -> "+" + it.getName()),
+                        message.getRecoveredList().stream().map(it -> "-" + it.getName()))
+                    .reduce("", String::concat))
+        .toList();
+  }
+
+  @Test
+  void aProblemIsToldOnceItHasLastedAndSoIsItsEnd() {
+    pass(30, node("w1"));
+    assertThat(sent).isEmpty();
+    pass(3600, node("w1"));
+    assertThat(messages()).containsExactly("+w1");
+    var end = now;
+    pass(3600);
+    assertThat(messages()).containsExactly("+w1", "-w1");
+    var recovered = sent.getLast().getRecovered(0);
+    assertThat(recovered.getCause()).isEqualTo("It is down.");
+    assertThat(Times.instant(recovered.getSince())).isEqualTo(START);
+    assertThat(Times.instant(recovered.getUntil())).isEqualTo(end);
+  }
+
+  @Test
+  void shortProblemsThatAreFarApartAreNeverTold() {
+    for (var i = 0; i < 50; i++) {
+      pass(45);
+      pass(25, node("w1"));
+    }
+    assertThat(sent).isEmpty();
+  }
+
+  @Test
+  void aProblemThatComesAndGoesQuicklyCountsAsLasting() {
+    for (var i = 0; i < 100; i++) {
+      pass(3, node("w1"));
+      pass(9);
+    }
+    assertThat(messages()).containsExactly("+w1");
+  }
+
+  @Test
+  void aServiceThatFlapsAllDaySendsFewMessagesAndEndsWithItsRecovery() {
+    for (var i = 0; i < 72; i++) {
+      pass(600, service("web", ""));
+      pass(600);
+    }
+    assertThat(messages()).hasSizeLessThan(8).last().isEqualTo("+web");
+    pass(3600);
+    assertThat(messages()).last().isEqualTo("-web");
+  }
+
+  @Test
+  void aDeadNodeWithFortyServicesIsOneMessageAndOneRecovery() {
+    var services =
+        IntStream.range(0, 40).mapToObj(i -> service("s" + i, node("w1").getId())).toList();
+    pass(5, node("w1"));
+    pass(600, Stream.concat(Stream.of(node("w1")), services.stream()).toArray(Problem[]::new));
+    assertThat(sent).hasSize(1);
+    assertThat(sent.getFirst().getProblems(0).getName()).isEqualTo("w1");
+    assertThat(sent.getFirst().getProblemsCount() + sent.getFirst().getOmitted()).isEqualTo(41);
+    // The replicas need some time after their node is back.
+    pass(20, service("s1", ""));
+    pass(600);
+    assertThat(messages()).hasSize(2).last().isEqualTo("-w1");
+  }
+
+  @Test
+  void aProblemThatOutlastsItsCauseIsToldByItself() {
+    pass(60, node("w1"), service("db", node("w1").getId()));
+    pass(60, service("db", ""));
+    assertThat(messages()).containsExactly("+w1+db", "+db-w1");
+  }
+
+  @Test
+  void aKnownProblemDoesNotRecoverByGettingACause() {
+    pass(60, service("db", ""));
+    pass(600, node("w1"), service("db", node("w1").getId()));
+    assertThat(messages()).containsExactly("+db", "+w1+db");
+  }
+
+  @Test
+  void problemsThatBeginTogetherShareAMessage() {
+    pass(4, node("w1"));
+    pass(60, node("w1"), node("w2"));
+    assertThat(messages()).containsExactly("+w1+w2");
+  }
+
+  @Test
+  void aDegradedServiceThatFailsIsToldOnceMore() {
+    var failing = service("web", "").toBuilder().setCondition(Condition.CONDITION_FAILING).build();
+    for (var i = 0; i < 10; i++) {
+      pass(60, service("web", ""));
+      pass(60, failing);
+    }
+    assertThat(messages()).containsExactly("+web", "+web");
+  }
+
+  @Test
+  void aMutedProblemIsToldWhenItsMuteEnds() {
+    var muted = node("w1").toBuilder().setMutedUntil(Times.timestamp(START.plusSeconds(600)));
+    pass(600, muted.build(), service("db", muted.getId()));
+    assertThat(sent).isEmpty();
+    pass(1, muted.build());
+    assertThat(messages()).containsExactly("+w1");
+  }
+
+  @Test
+  void aNewLeaderRepeatsNothingAndFinishesWhatItsPredecessorBegan() {
+    pass(60, node("w1"));
+    pass(25, node("w1"), node("w2"));
+    policy = new AlertPolicy(AFTER);
+    pass(11, node("w1"), node("w2"));
+    assertThat(messages()).containsExactly("+w1", "+w2");
+    policy = new AlertPolicy(AFTER);
+    pass(31, node("w2"));
+    assertThat(messages()).containsExactly("+w1", "+w2", "-w1");
+  }
+
+  @Test
+  void aJumpOfTheWallClockSendsNothingEarly() {
+    pass(5, node("w1"));
+    clockError = Duration.ofHours(1);
+    pass(20, node("w1"));
+    assertThat(sent).isEmpty();
+  }
+
+  @Test
+  void aReceiverThatWasDownLearnsOfAllThatHappenedMeanwhile() {
+    receiverWorks = false;
+    pass(60, node("w1"), node("w2"));
+    pass(60);
+    pass(60, node("w2"));
+    receiverWorks = true;
+    pass(1, node("w2"));
+    assertThat(messages()).containsExactly("+w2+w1-w1");
+  }
+
+  @Test
+  void aThousandProblemsAreOneMessageAndFitIntoTheChannel() {
+    var text = "ü".repeat(600);
+    var problems =
+        IntStream.range(0, 1000)
+            .mapToObj(
+                i ->
+                    Problems.failing(PROBLEM_TYPE_REPLICAS_FAILING, "service", "s" + i, text, text))
+            .map(Problem.Builder::build)
+            .toArray(Problem[]::new);
+    receiverWorks = false;
+    pass(40, problems);
+    assertThat(status.getToldCount()).isEqualTo(1000);
+    assertThat(status.getSerializedSize()).isLessThan(StateLimits.BYTES_PER_OBJECT);
+    receiverWorks = true;
+    pass(40, problems);
+    assertThat(sent).hasSize(1);
+    assertThat(sent.getFirst().getOmitted()).isEqualTo(1000 - AlertPolicy.LISTED_MAX);
+  }
+}

@@ -1,0 +1,212 @@
+package dev.skein.manager.alert.notify;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.alert.query.ChannelProblems;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.proto.v1.AlertChannel;
+import dev.skein.proto.v1.AlertChannelSpec;
+import dev.skein.proto.v1.AlertChannelStatus;
+import dev.skein.proto.v1.AlertFormat;
+import dev.skein.proto.v1.AlertMessage;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.InMemoryStore;
+import dev.skein.state.Kinds;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class NotifierTest {
+  private static final Problem DOWN =
+      Problems.failing(ProblemType.PROBLEM_TYPE_NODE_DOWN, "node", "w1", "It is down.", "Start it.")
+          .build();
+
+  private final InMemoryStore store = new InMemoryStore();
+  private final Map<String, List<AlertMessage>> received = new HashMap<>();
+  private final Map<String, Notifier.Served> served = new HashMap<>();
+  private final List<Runnable> hanging = new ArrayList<>();
+  private Instant now = Instant.parse("2026-03-01T10:00:00Z");
+  private List<Problem> problems = List.of();
+  private boolean hasQuorum = true;
+  private boolean hangs;
+  private String refusing = "";
+  private int messages;
+  private Notifier notifier;
+
+  /// As the leader's source, without a tracker.
+  private final class Leader implements AlertSource {
+    @Override
+    public List<AlertChannel> channels() {
+      return List.copyOf(store.state().objects(Kinds.ALERT_CHANNEL).values());
+    }
+
+    @Override
+    public List<Problem> problems() {
+      var all = new ArrayList<>(problems);
+      all.addAll(ChannelProblems.of(new Observation(store.state(), Map.of(), List.of(), now)));
+      return all;
+    }
+
+    @Override
+    public void store(AlertChannel channel, AlertChannelStatus status)
+        throws StatusException, InterruptedException {
+      if (!hasQuorum) {
+        throw Status.UNAVAILABLE.asException();
+      }
+      new LeaderAlerts(store, null, () -> now).store(channel, status);
+    }
+  }
+
+  @BeforeEach
+  void start() {
+    begin(new Leader());
+  }
+
+  private void begin(AlertSource source) {
+    served.clear();
+    notifier =
+        new Notifier(
+            source,
+            (channel, message) -> {
+              if (channel.getName().equals(refusing)) {
+                throw new IOException("the receiver answered 500");
+              }
+              received.get(channel.getName()).add(message);
+            },
+            attempt -> {
+              if (hangs) {
+                hanging.add(attempt);
+                hangs = false;
+              } else {
+                attempt.run();
+              }
+            },
+            () -> AlertMessage.newBuilder().setId("m" + ++messages),
+            () -> now,
+            () -> now);
+  }
+
+  private void add(String name, AlertFormat format) {
+    var spec = AlertChannelSpec.newBuilder().setName(name).setFormat(format);
+    spec.getAfterBuilder().setSeconds(30);
+    var channel = AlertChannel.newBuilder().setId(name).setSpec(spec).build();
+    store.propose(ChangeSets.of(now, ChangeSets.create(Kinds.ALERT_CHANNEL, channel))).join();
+    received.put(name, new ArrayList<>());
+  }
+
+  private void pass(int seconds) throws InterruptedException {
+    for (var i = 0; i < seconds; i++) {
+      notifier.round(served);
+      now = now.plusSeconds(1);
+    }
+  }
+
+  private List<String> told(String channel) {
+    var told = new ArrayList<String>();
+    for (var message : received.get(channel)) {
+      message.getProblemsList().forEach(it -> told.add("+" + it.getId()));
+      message.getRecoveredList().forEach(it -> told.add("-" + it.getId()));
+    }
+    return told;
+  }
+
+  @Test
+  void aQuietClusterSendsAndWritesNothing() throws Exception {
+    add("ops", AlertFormat.ALERT_FORMAT_JSON);
+    var index = store.state().index();
+    pass(3600);
+    assertThat(received.get("ops")).isEmpty();
+    assertThat(store.state().index()).isEqualTo(index);
+  }
+
+  @Test
+  void theNextLeaderSendsAMessageThatWasUnderWayWithTheSameId() throws Exception {
+    add("ops", AlertFormat.ALERT_FORMAT_JSON);
+    problems = List.of(DOWN);
+    hangs = true;
+    pass(40);
+    assertThat(received.get("ops")).isEmpty();
+    begin(new Leader());
+    pass(600);
+    assertThat(told("ops")).containsExactly("+node-down/w1");
+    assertThat(received.get("ops").getFirst().getId()).isEqualTo("m1");
+  }
+
+  @Test
+  void aChannelThatHangsDelaysNoOther() throws Exception {
+    add("a", AlertFormat.ALERT_FORMAT_JSON);
+    add("b", AlertFormat.ALERT_FORMAT_JSON);
+    problems = List.of(DOWN);
+    hangs = true;
+    pass(31);
+    assertThat(hanging).hasSize(1);
+    assertThat(List.of(told("a"), told("b")))
+        .containsExactlyInAnyOrder(List.of(), List.of("+node-down/w1"));
+  }
+
+  @Test
+  void aChannelThatFailsIsAProblemForTheOthersAndCatchesUp() throws Exception {
+    add("broken", AlertFormat.ALERT_FORMAT_JSON);
+    add("ops", AlertFormat.ALERT_FORMAT_JSON);
+    refusing = "broken";
+    problems = List.of(DOWN);
+    pass(120);
+    assertThat(told("ops")).containsExactly("+node-down/w1", "+channel-failing/broken");
+    assertThat(received.get("ops").getLast().getProblems(0).getCause()).contains("answered 500");
+    problems = List.of();
+    pass(120);
+    refusing = "";
+    pass(120);
+    assertThat(told("broken")).containsExactly("+node-down/w1", "-node-down/w1");
+    assertThat(told("ops")).endsWith("-node-down/w1", "-channel-failing/broken");
+  }
+
+  @Test
+  void aHeartbeatIsSentEachMinuteButOnlyWithAQuorum() throws Exception {
+    add("pulse", AlertFormat.ALERT_FORMAT_HEARTBEAT);
+    problems = List.of(DOWN);
+    pass(150);
+    assertThat(received.get("pulse")).hasSize(3);
+    assertThat(told("pulse")).isEmpty();
+    hasQuorum = false;
+    pass(600);
+    assertThat(received.get("pulse")).hasSize(3);
+    hasQuorum = true;
+    pass(1);
+    assertThat(received.get("pulse")).hasSize(4);
+  }
+
+  @Test
+  void aManagerWithoutALeaderTellsThatAndTheRecoveryAfterItsRestart(@TempDir Path files)
+      throws Exception {
+    add("ops", AlertFormat.ALERT_FORMAT_JSON);
+    add("pulse", AlertFormat.ALERT_FORMAT_HEARTBEAT);
+    begin(new LeaderlessAlerts(store, "m1", () -> hasQuorum, files, () -> now));
+    pass(60);
+    hasQuorum = false;
+    pass(5);
+    hasQuorum = true;
+    pass(60);
+    assertThat(told("ops")).as("an election").isEmpty();
+    hasQuorum = false;
+    pass(600);
+    assertThat(told("ops")).singleElement().asString().startsWith("+quorum-lost/");
+    hasQuorum = true;
+    begin(new LeaderlessAlerts(store, "m1", () -> hasQuorum, files, () -> now));
+    pass(600);
+    assertThat(told("ops")).hasSize(2).last().asString().startsWith("-quorum-lost/");
+    assertThat(received.get("pulse")).isEmpty();
+  }
+}

@@ -205,6 +205,7 @@ final class SubmitCommand {
     }
     out.println();
     out.println(exercise.explanation());
+    exercise.notice().ifPresent(notice -> out.printf("%n%s%n", notice));
     return text.toString();
   }
 }

@@ -15,6 +15,8 @@ import java.util.Optional;
 /// @param diagnosis what to find out
 /// @param hints shown one at a time, on request
 /// @param explanation what happened and why, shown at the end
+/// @param raises the type of the problem that the trouble must raise, such as `node-down`, or
+///   [#SILENCE]; empty if it raises none
 /// @param par time that a practised person needs from the start of the trouble
 /// @param plot prepares the cluster and makes the trouble
 /// @param goals check the repair
@@ -28,10 +30,25 @@ public record Exercise(
     Diagnosis diagnosis,
     List<String> hints,
     String explanation,
+    String raises,
     Duration par,
     ExerciseScenario plot,
     ExerciseGoals goals,
     String source) {
+
+  /// No manager is left to tell of the trouble, so only the heartbeats end.
+  public static final String SILENCE = "silence";
+
+  /// How a team would have learned of the trouble; empty if it raises no problem.
+  public Optional<String> notice() {
+    var notice =
+        raises.equals(SILENCE)
+            ? "No manager was left to tell of this. Only the silence of a heartbeat channel shows"
+                + " it"
+            : "A channel is told of this as the problem " + raises;
+    return Optional.of(notice + "; see: skein alert channel add --help")
+        .filter(_ -> !raises.isEmpty());
+  }
 
   /// Why it can't be done on this machine; empty if it can.
   ///

@@ -9,6 +9,8 @@ import dev.skein.chaos.experiment.FileProblem;
 import dev.skein.chaos.experiment.YamlField;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.proto.v1.ProblemType;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -16,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 
 /// Reads exercises from YAML; docs/guides/exercises.md describes the format.
 public final class ExerciseReader {
@@ -72,6 +75,7 @@ public final class ExerciseReader {
         "setup",
         "trouble",
         "repeat",
+        "raises",
         "check",
         "predict",
         "diagnose",
@@ -89,6 +93,7 @@ public final class ExerciseReader {
             diagnosis(root.get("diagnose"), plot.victim()),
             root.get("hints").list(LIST_MAX, hint -> hint.text(TEXT_MAX)),
             text(root.get("explanation")),
+            root.get("raises").choice(raisable()).orElse(""),
             duration(root.get("par")),
             plot,
             goals(root.get("check"), plot),
@@ -99,6 +104,16 @@ public final class ExerciseReader {
           String.join("\n", problems.stream().map(each -> each.in(file)).toList()));
     }
     return exercise;
+  }
+
+  private static Map<String, String> raisable() {
+    var words = new TreeMap<>(Map.of("none", "", Exercise.SILENCE, Exercise.SILENCE));
+    for (var type : ProblemType.values()) {
+      if (type != ProblemType.UNRECOGNIZED && type.getNumber() > 0) {
+        words.put(Problems.word(type), Problems.word(type));
+      }
+    }
+    return words;
   }
 
   private static ExerciseScenario plot(YamlField root) {

@@ -5,6 +5,7 @@ goal: |
 par: 45s
 trouble:
   - release: echo 'schema 12 expected, the database has 11' >&2; sleep 1; exit 3
+raises: replicas-failing
 check: {also: [original_release]}
 predict: failed_calls
 diagnose:

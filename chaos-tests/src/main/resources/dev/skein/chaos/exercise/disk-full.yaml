@@ -5,6 +5,7 @@ goal: |
 par: 2m
 setup: {victim: manager, isolated: true}
 trouble: [{fault: disk.full}]
+raises: node-down
 check: {managers: all, also: [free_disk]}
 predict: write_gap_seconds
 diagnose:

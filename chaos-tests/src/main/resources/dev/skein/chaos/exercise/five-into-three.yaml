@@ -6,6 +6,7 @@ goal: |
   still has a replica.
 par: 3m
 setup: {managers: 3, workers: 2, replicas: 5, database: true}
+raises: none
 check: {managers: all, nodes: 3}
 predict: failed_calls
 diagnose:

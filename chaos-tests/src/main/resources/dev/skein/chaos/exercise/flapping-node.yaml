@@ -9,6 +9,7 @@ trouble:
   - {fault: crash, for: 3s, jitter: 3s}
   - {wait: 6s, jitter: 5s}
 repeat: true
+raises: node-down
 check: {also: [drained]}
 predict: failed_calls
 diagnose: {question: "Which node is it? (its name)"}

@@ -6,6 +6,7 @@ goal: |
 par: 1m
 setup: {victim: leader}
 trouble: [{fault: crash}]
+raises: node-down
 check: {managers: all}
 predict: write_gap_seconds
 diagnose: {question: "Which node died? (its name)"}

@@ -6,6 +6,7 @@ goal: |
   Bring "shop" and the customers' orders back, with as many managers as before.
 par: 4m
 trouble: [{destroy: cluster}]
+raises: silence
 check: {managers: all}
 predict: write_gap_seconds
 diagnose:

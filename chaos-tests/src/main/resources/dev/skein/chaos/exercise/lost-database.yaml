@@ -6,6 +6,7 @@ goal: |
 par: 2m
 setup: {victim: worker, isolated: true, database: true}
 trouble: [{destroy: database}]
+raises: node-down
 check: {managers: all}
 predict: lost_records
 diagnose:

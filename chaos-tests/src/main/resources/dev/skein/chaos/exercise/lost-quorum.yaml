@@ -6,6 +6,7 @@ goal: |
 par: 4m
 setup: {victim: manager, managers: 3}
 trouble: [{destroy: other_managers}]
+raises: quorum-lost
 check: {managers: 3}
 predict: write_gap_seconds
 diagnose:

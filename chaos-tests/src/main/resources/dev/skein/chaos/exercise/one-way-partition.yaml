@@ -6,6 +6,7 @@ goal: |
 par: 2m
 setup: {victim: follower, isolated: true}
 trouble: [{fault: partition.in}]
+raises: node-down
 check: {managers: 3, also: [not_manager]}
 predict: write_gap_seconds
 diagnose: {question: "Which node hears nobody? (its name)"}

@@ -4,6 +4,7 @@ goal: |
   for a repair: no replica runs there, and eight run elsewhere. No call may fail.
 par: 1m
 setup: {victim: worker, replicas: 2}
+raises: none
 check: {replicas: 8, also: [drained]}
 predict: failed_calls
 diagnose:

@@ -6,6 +6,7 @@ goal: |
 par: 1m
 setup: {victim: leader, isolated: true}
 trouble: [{fault: disk.slow, options: {ms: 600}}]
+raises: slow-writes
 check: {also: [not_leader]}
 predict: write_gap_seconds
 diagnose: {question: "Whose disk is slow? (the node's name)"}

@@ -6,6 +6,7 @@ goal: |
 par: 2m
 setup: {victim: worker, replicas: 6}
 trouble: [{fault: pause, for: 35s}]
+raises: node-down
 check: {also: [ready, runs_replicas]}
 predict: replicas
 diagnose:

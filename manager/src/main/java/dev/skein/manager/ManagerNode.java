@@ -43,6 +43,7 @@ import dev.skein.manager.query.support.DoctorReportBroker;
 import dev.skein.manager.query.support.NodeCheckService;
 import dev.skein.manager.route.acme.AcmeReconciler;
 import dev.skein.manager.route.certificate.CertificateReconciler;
+import dev.skein.manager.route.query.RouteAnswerCounter;
 import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.LeaderLocator;
@@ -174,6 +175,9 @@ public final class ManagerNode implements AutoCloseable {
     var stats = new ClusterStats(config.steadyClock());
     problems =
         new ProblemTracker(store, stats::fresh, raft::peers, config.clock(), config.nanoTime());
+    var answers = new RouteAnswerCounter(config.steadyClock());
+    stats.onMeasured(answers::add);
+    problems.useAnswers(answers::current);
     var mutations =
         new MutationExecutor(
             store, new Admission(raft::peers, config.random()), config.clock(), calls);
@@ -217,6 +221,7 @@ public final class ManagerNode implements AutoCloseable {
         List.of(
             new Planning(ids),
             stats,
+            answers,
             dispatcher,
             problems,
             notifier.apply(new LeaderAlerts(store, problems, config.clock())),

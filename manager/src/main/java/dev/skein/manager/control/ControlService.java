@@ -527,7 +527,9 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     stream(
         observer,
         stream -> {
-          for (var page : RouteListing.pages(sight(), clock.instant())) {
+          var scope = sight();
+          var shown = scope.shown(problems.fresh(scope.state()));
+          for (var page : new RouteListing(scope, stats.fresh(), shown, clock.instant()).pages()) {
             stream.send(page);
           }
         });

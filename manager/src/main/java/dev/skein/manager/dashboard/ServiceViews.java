@@ -3,7 +3,6 @@ package dev.skein.manager.dashboard;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 
 import dev.skein.manager.query.ObjectLookup;
-import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceCondition;
 import dev.skein.manager.service.query.ServiceExplanation;
@@ -220,9 +219,6 @@ record ServiceViews(ViewContext context) {
   }
 
   List<RouteSummary> routes(List<Service> services) {
-    return services.stream()
-        .flatMap(service -> RouteListing.of(context.state, service, context.now))
-        .limit(ROUTES_MAX)
-        .toList();
+    return services.stream().flatMap(context.routes()::of).limit(ROUTES_MAX).toList();
   }
 }

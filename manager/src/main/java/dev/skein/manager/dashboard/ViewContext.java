@@ -7,6 +7,7 @@ import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceCondition;
 import dev.skein.manager.service.state.SlotHistory;
@@ -66,6 +67,10 @@ final class ViewContext {
       problems = scope.shown(allProblems.get());
     }
     return problems;
+  }
+
+  RouteListing routes() {
+    return new RouteListing(scope, seen.stats(), problems(), now);
   }
 
   List<Problem> problems(Service service) {

@@ -8,6 +8,7 @@ import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.manager.stack.query.StackProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
@@ -33,6 +34,7 @@ public final class ProblemFinder {
           QuorumProblems::of,
           UpgradeProblems::of,
           ServiceProblems::of,
+          RouteProblems::of,
           StackProblems::of,
           ClusterBackupProblems::of,
           VolumeProblems::of,

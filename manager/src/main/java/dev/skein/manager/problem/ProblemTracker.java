@@ -4,6 +4,7 @@ import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.member.query.QuorumProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
+import dev.skein.manager.route.state.RouteAnswers;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.NodeStats;
@@ -48,6 +49,7 @@ public final class ProblemTracker extends LeaderThread {
   private final Supplier<List<PeerStatus>> peers;
   private final InstantSource clock;
   private final LongSupplier nanoTime;
+  private Supplier<RouteAnswers> answers = () -> RouteAnswers.NONE;
 
   /// Null until the first look of a leadership.
   private @Nullable Look last;
@@ -75,6 +77,11 @@ public final class ProblemTracker extends LeaderThread {
     this.peers = peers;
     this.clock = clock;
     this.nanoTime = nanoTime;
+  }
+
+  /// Sets the source of the routes' latest answers.
+  public synchronized void useAnswers(Supplier<RouteAnswers> source) {
+    answers = source;
   }
 
   /// Returns the latest list, which is a few seconds old at most. It is cheap. Only for the leader.
@@ -149,7 +156,8 @@ public final class ProblemTracker extends LeaderThread {
   private Look look(@Nullable Look before) {
     var start = nanoTime.getAsLong();
     var first = before == null ? start : before.firstNanos;
-    var seen = new Observation(store.state(), stats.get(), peers.get(), clock.instant());
+    var seen =
+        new Observation(store.state(), stats.get(), peers.get(), answers.get(), clock.instant());
     var wasSettled = before != null && before.isSettled;
     var isSettled = wasSettled || hasHeardAll(seen, Duration.ofNanos(start - first));
     var stored = wasSettled ? List.<Problem>of() : ProblemRecords.stored(seen.state());

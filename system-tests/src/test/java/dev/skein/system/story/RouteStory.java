@@ -81,7 +81,7 @@ abstract class RouteStory {
               .contains("it listens on the ports", "$SKEIN_PORT_8080");
         });
     assertThat(cli.ok("service", "explain", "shop"))
-        .contains("is not as desired", "speaks TLS on port 443", "refuses port 8080");
+        .contains("shop has a problem", "speaks TLS on port 443", "refuses port 8080");
 
     var update = cli.run(words("service update --quiet --route-rm wrong.localhost shop")).ok();
     assertThat(update.err()).contains("Warning: route tls.localhost does not answer");

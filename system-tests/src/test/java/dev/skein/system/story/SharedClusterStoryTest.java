@@ -32,6 +32,10 @@ final class SharedClusterStoryTest {
   @Order(4)
   final class Channel extends ChannelStory {}
 
+  @Nested
+  @Order(20)
+  final class Route extends RouteStory {}
+
   /// Last, because it removes nodes.
   @Nested
   @Order(99)

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 
 /// The resource usage that nodes last reported. Best effort: only the leader's memory holds it, a
 /// new leader begins with nothing, and old reports count as unknown. Thread-safe.
@@ -24,6 +25,7 @@ public final class ClusterStats implements MeasurementListener, LeaderRoutine {
   private final Map<String, Sample> nodes = new ConcurrentHashMap<>();
   private final Set<String> wanted = ConcurrentHashMap.newKeySet();
   private volatile Runnable onWanted = () -> {};
+  private volatile Consumer<NodeStats> onMeasured = _ -> {};
 
   private record Sample(NodeStats stats, Instant at) {}
 
@@ -48,8 +50,14 @@ public final class ClusterStats implements MeasurementListener, LeaderRoutine {
     onWanted = listener;
   }
 
+  /// Sets the listener that gets every report. It must return quickly.
+  public void onMeasured(Consumer<NodeStats> listener) {
+    onMeasured = listener;
+  }
+
   @Override
   public void measured(String nodeId, NodeStats stats, Instant now) {
+    onMeasured.accept(stats);
     nodes.put(nodeId, new Sample(stats, now));
     if (nodes.size() > StateLimits.NODES) {
       forgetOld(now);

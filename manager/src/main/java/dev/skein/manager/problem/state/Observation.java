@@ -1,5 +1,6 @@
 package dev.skein.manager.problem.state;
 
+import dev.skein.manager.route.state.RouteAnswers;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.state.ClusterState;
@@ -14,7 +15,17 @@ import java.util.stream.Stream;
 /// @param stats the nodes' fresh reports, by node id
 /// @param peers the members of the Raft group
 public record Observation(
-    ClusterState state, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
+    ClusterState state,
+    Map<String, NodeStats> stats,
+    List<PeerStatus> peers,
+    RouteAnswers answers,
+    Instant now) {
+
+  /// An observation without counts of the routes' answers.
+  public Observation(
+      ClusterState state, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
+    this(state, stats, peers, RouteAnswers.NONE, now);
+  }
 
   public boolean leads(Node node) {
     return peers(node).anyMatch(PeerStatus::leader);

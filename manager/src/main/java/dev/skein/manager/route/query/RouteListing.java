@@ -4,68 +4,136 @@ import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.route.state.RouteFault;
+import dev.skein.manager.route.state.RouteProxies;
 import dev.skein.manager.route.state.RouteReferences;
+import dev.skein.manager.route.state.RouteReplicas;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteSummary;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
-import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/// Lists the routes with their replicas and certificates. Pure.
+/// Lists the routes with their replicas, certificates and problems. Pure.
 public final class RouteListing {
   /// The routes per page. Even with the longest names and problems, a page stays below 1 MiB.
-  private static final int PAGE_ROUTES = 100;
+  private static final int PAGE_ROUTES = 25;
 
-  private RouteListing() {}
+  private static final int PROBLEMS_MAX = 3;
 
-  public static List<RouteList> pages(ReadScope scope, Instant now) {
-    var state = scope.state();
-    var services = new HashMap<String, ExplainServiceResponse>();
+  private final ReadScope scope;
+  private final ClusterState state;
+  private final Instant now;
+  private final RouteFailures failures;
+  private final Map<String, List<Problem>> byService;
+  private final List<Problem> ofProxies;
+  private final @Nullable RouteFault unserved;
+
+  /// @param stats the nodes' fresh reports, by node id
+  /// @param problems as the caller may see them
+  public RouteListing(
+      ReadScope scope, Map<String, NodeStats> stats, List<Problem> problems, Instant now) {
+    this.scope = scope;
+    this.state = scope.state();
+    this.now = now;
+    this.failures = new RouteFailures(state, stats, now);
+    this.byService = problems.stream().collect(Collectors.groupingBy(Problem::getService));
+    this.ofProxies =
+        problems.stream()
+            .filter(it -> it.getType() == ProblemType.PROBLEM_TYPE_PROXY_DOWN)
+            .toList();
+    this.unserved = RouteProxies.ofAll(state);
+  }
+
+  /// All routes that the caller may see.
+  public List<RouteList> pages() {
     var ofServices =
-        ClusterRoutes.all(state).stream()
-            .filter(entry -> scope.sees(entry.service()))
-            .map(
-                entry -> {
-                  var service =
-                      services.computeIfAbsent(
-                          entry.service().getId(),
-                          _ -> ServiceExplanation.withoutRefusals(state, entry.service(), now));
-                  return summary(state, service, entry.route(), now);
-                });
-    return Stream.concat(scope.seesAll() ? ofApi(state, now) : Stream.empty(), ofServices)
+        ClusterRoutes.ownerIds(state).stream()
+            .distinct()
+            .map(id -> Objects.requireNonNull(state.service(id)))
+            .filter(scope::sees)
+            .flatMap(this::of);
+    return Stream.concat(scope.seesAll() ? ofApi() : Stream.empty(), ofServices)
         .gather(Gatherers.windowFixed(PAGE_ROUTES))
         .map(page -> RouteList.newBuilder().addAllRoutes(page).build())
         .toList();
   }
 
   /// The managers are the replicas of the API's route.
-  private static Stream<RouteSummary> ofApi(ClusterState state, Instant now) {
+  private Stream<RouteSummary> ofApi() {
     var managers = ExplainServiceResponse.newBuilder().setServiceName(Routes.API_SERVICE);
     var all = ApiPortSettings.managers(state);
     var ready = all.stream().filter(NodeStates::isReady);
     managers.setWantedTasks(all.size()).setAchievedTasks(ready.count());
     return RouteReferences.of(state.cluster()).stream()
-        .map(route -> summary(state, managers.build(), route, now));
+        .map(route -> summary(managers.build(), route).addAllProblems(problems("", route)).build());
   }
 
   /// The routes of one service.
-  public static Stream<RouteSummary> of(ClusterState state, Service service, Instant now) {
+  public Stream<RouteSummary> of(Service service) {
+    if (service.getSpec().getRoutesCount() == 0) {
+      return Stream.empty();
+    }
     var explained = ServiceExplanation.withoutRefusals(state, service, now);
+    var replicas = RouteReplicas.of(state, service, now);
     return service.getSpec().getRoutesList().stream()
-        .map(route -> summary(state, explained, route, now));
+        .map(route -> withVisits(summary(explained, route), replicas, route));
   }
 
-  private static RouteSummary summary(
-      ClusterState state, ExplainServiceResponse service, Route route, Instant now) {
+  private RouteSummary withVisits(
+      RouteSummary.Builder summary, RouteReplicas replicas, Route route) {
+    var service = replicas.service();
+    var fault = replicas.fault(route);
+    if (fault != null) {
+      var answering = replicas.tasks().size() - replicas.silent(route).size();
+      summary.setHealthyReplicas(Math.min(summary.getHealthyReplicas(), answering));
+      summary.setUnanswered(fault.text());
+    } else if (unserved != null) {
+      summary.setUnanswered(scope.sentence(service, unserved.text()));
+    } else if (summary.getHealthyReplicas() == 0 && summary.getWantedReplicas() > 0) {
+      summary.setUnanswered("No replica runs.");
+    }
+    for (var failure : failures.of(service.getId(), route)) {
+      summary.addFailures(
+          failure.toBuilder().setDetail(scope.sentence(service, failure.getDetail())));
+    }
+    return summary.addAllProblems(problems(service.getSpec().getName(), route)).build();
+  }
+
+  /// The route's own problems come first. A certificate's problem names one route of its host.
+  private List<Problem> problems(String service, Route route) {
+    var all = byService.getOrDefault(service, List.of());
+    var own =
+        all.stream()
+            .filter(each -> each.getKind().equals("route"))
+            .filter(
+                each ->
+                    each.getType() == ProblemType.PROBLEM_TYPE_ROUTE_CERTIFICATE
+                        ? each.getName().split("/", 2)[0].equals(route.getHost())
+                        : each.getName().equals(Routes.address(route)));
+    var ofReplicas =
+        all.stream().filter(it -> it.getType() == ProblemType.PROBLEM_TYPE_REPLICAS_FAILING);
+    return Stream.concat(Stream.concat(own, ofReplicas), ofProxies.stream())
+        .limit(PROBLEMS_MAX)
+        .toList();
+  }
+
+  private RouteSummary.Builder summary(ExplainServiceResponse service, Route route) {
     var status = CertificateStatus.of(state, route, now);
     var summary =
         RouteSummary.newBuilder()
@@ -82,6 +150,6 @@ public final class RouteListing {
     if (status.issued() != null) {
       summary.setNotAfter(status.issued().getNotAfter());
     }
-    return summary.build();
+    return summary;
   }
 }

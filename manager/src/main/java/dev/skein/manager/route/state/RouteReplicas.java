@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -91,6 +92,16 @@ public record RouteReplicas(Service service, List<Task> tasks, Instant now) {
                     : " Of %d replicas, %d answer."
                         .formatted(tasks.size(), tasks.size() - silent.size()));
     return new RouteFault(cause, repair(route, probe), isStarting(first, probe));
+  }
+
+  /// Describes the faults that are no problems yet.
+  public List<String> starting() {
+    return RouteReferences.of(service).stream()
+        .map(this::fault)
+        .filter(fault -> fault != null && fault.isStarting())
+        .map(fault -> Objects.requireNonNull(fault).cause() + " It may still be starting.")
+        .distinct()
+        .toList();
   }
 
   private boolean isStarting(Task task, @Nullable RouteProbe probe) {

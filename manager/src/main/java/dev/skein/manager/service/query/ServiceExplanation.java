@@ -6,6 +6,7 @@ import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.route.state.RouteReplicas;
 import dev.skein.manager.service.reconcile.GlobalServiceSlots;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
@@ -20,6 +21,7 @@ import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.NodeRefusal;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SlotExplanation;
 import dev.skein.proto.v1.Task;
@@ -87,6 +89,13 @@ public final class ServiceExplanation {
       if (!isTold) {
         answer.addSentences(problem.getText());
       }
+    }
+    if (service.getSpec().getRoutesCount() > 0) {
+      problems.stream()
+          .filter(it -> it.getType() == ProblemType.PROBLEM_TYPE_PROXY_DOWN)
+          .limit(SLOTS_MAX)
+          .forEach(it -> answer.addSentences(it.getText()));
+      RouteReplicas.of(scope.state(), service, now).starting().forEach(answer::addSentences);
     }
     var impairments = own.stream().filter(Problems::impairsService).toList();
     if (answer.getAsDesired() && !impairments.isEmpty()) {

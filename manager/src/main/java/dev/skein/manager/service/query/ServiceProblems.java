@@ -47,7 +47,8 @@ public record ServiceProblems(ClusterState state, Service service, Instant now) 
         .toList();
   }
 
-  private @Nullable Problem ofTasks() {
+  /// Returns the problem of the service's tasks, or null if they have none.
+  public @Nullable Problem ofTasks() {
     var standing = new ServiceCondition(state, service, now);
     var bad =
         standing.tasks.stream()

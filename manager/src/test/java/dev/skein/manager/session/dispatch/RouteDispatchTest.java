@@ -32,6 +32,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.StateLimits;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -175,7 +176,8 @@ class RouteDispatchTest {
     assertThat(ApiPortSettings.addresses(world.store.state()))
         .containsExactly("skein.test:443", "[fd00::9]:7443", "10.0.0.1:7443");
     assertThat(
-            RouteListing.pages(ReadScope.all(world.store.state()), world.now)
+            new RouteListing(ReadScope.all(world.store.state()), Map.of(), List.of(), world.now)
+                .pages()
                 .getFirst()
                 .getRoutesList())
         .extracting(

@@ -4,10 +4,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.query.ClusterMetrics;
-import dev.skein.manager.route.query.RouteDiagnosis.Problem;
-import dev.skein.manager.route.state.CertificateStatus.Health;
-import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
@@ -17,8 +15,10 @@ import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteTls;
@@ -31,6 +31,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
@@ -38,7 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class RouteDiagnosisTest {
+class RouteProblemsTest {
   private static final Instant NOW = Instant.parse("2027-01-01T00:00:00Z");
   private static final String HOST = "shop.example.com";
 
@@ -111,15 +112,15 @@ class RouteDiagnosisTest {
   }
 
   private List<Problem> problems() {
-    var routes = ClusterRoutes.all(store.state()).stream().map(ClusterRoutes.Entry::route).toList();
-    return RouteDiagnosis.of(store.state(), routes, NOW);
+    return RouteProblems.of(new Observation(store.state(), Map.of(), List.of(), NOW));
+  }
+
+  private List<RouteList> pages() {
+    return new RouteListing(ReadScope.all(store.state()), Map.of(), problems(), NOW).pages();
   }
 
   private String column() {
-    return RouteListing.pages(ReadScope.all(store.state()), NOW)
-        .getFirst()
-        .getRoutes(0)
-        .getCertificate();
+    return pages().getFirst().getRoutes(0).getCertificate();
   }
 
   @ParameterizedTest
@@ -130,18 +131,18 @@ class RouteDiagnosisTest {
           INTERNAL    |  90 | 84 | false | internal, until 2027-03-26               |
           ACME        |  90 | 84 | true  | acme, until 2027-03-26                   |
           ACME        |  90 | 29 | false | acme, until 2027-01-30                   |
-          ACME        |  90 | 29 | true  | acme, until 2027-01-30, renewal overdue  | AT_RISK
-          ACME        |  90 | 22 | false | acme, until 2027-01-23, ends soon        | AT_RISK
+          ACME        |  90 | 29 | true  | acme, until 2027-01-30, renewal overdue  | CONDITION_DEGRADED
+          ACME        |  90 | 22 | false | acme, until 2027-01-23, ends soon        | CONDITION_DEGRADED
           ACME        |   6 |  3 | false | acme, until 2027-01-04                   |
-          ACME        |  90 | -1 | true  | acme, expired 2026-12-31                 | FAILED
+          ACME        |  90 | -1 | true  | acme, expired 2026-12-31                 | CONDITION_FAILING
           SECRET      | 365 | 40 | false | secret own, until 2027-02-10             |
-          SECRET      | 365 | 29 | false | secret own, until 2027-01-30, ends soon  | AT_RISK
-          SECRET      | 365 | -1 | false | secret own, expired 2026-12-31           | FAILED
+          SECRET      | 365 | 29 | false | secret own, until 2027-01-30, ends soon  | CONDITION_DEGRADED
+          SECRET      | 365 | -1 | false | secret own, expired 2026-12-31           | CONDITION_FAILING
           PASSTHROUGH |  90 | -1 | true  | passthrough                              |
           OFF         |  90 | -1 | true  | off                                      |
           """)
   void aCertificateIsJudgedByItsLifetime(
-      String source, int days, int left, boolean fails, String column, @Nullable Health health) {
+      String source, int days, int left, boolean fails, String column, @Nullable Condition health) {
     var tls = RouteTls.valueOf("ROUTE_TLS_" + source);
     route(tls);
     var certificate = issued(tls, tls, days, left);
@@ -149,7 +150,7 @@ class RouteDiagnosisTest {
 
     assertThat(column()).isEqualTo(column);
     assertThat(problems())
-        .map(Problem::health)
+        .map(Problem::getCondition)
         .isEqualTo(health == null ? List.of() : List.of(health));
   }
 
@@ -158,13 +159,17 @@ class RouteDiagnosisTest {
     route(RouteTls.ROUTE_TLS_UNSPECIFIED);
     store(interim());
     assertThat(column()).isEqualTo("waits for the CA");
-    assertThat(problems()).map(Problem::health).containsExactly(Health.AT_RISK);
+    assertThat(problems()).as("while the order is new").isEmpty();
+    var later = new Observation(store.state(), Map.of(), List.of(), NOW.plusSeconds(300));
+    assertThat(RouteProblems.of(later))
+        .map(Problem::getCondition)
+        .containsExactly(Condition.CONDITION_DEGRADED);
     assertThat(expiries()).containsExactly("certificate shop.example.com source acme 0");
 
     configure(RoutingConfig.Builder::clearAcme);
     assertThat(column()).isEqualTo("waits for --acme-agree-terms");
-    assertThat(problems()).map(Problem::health).containsExactly(Health.FAILED);
-    assertThat(problems().getFirst().text()).contains("skein swarm update --acme-agree-terms");
+    assertThat(problems()).map(Problem::getCondition).containsExactly(Condition.CONDITION_FAILING);
+    assertThat(problems().getFirst().getText()).contains("skein swarm update --acme-agree-terms");
   }
 
   @Test
@@ -182,10 +187,10 @@ class RouteDiagnosisTest {
   void aFailedOrderIsToldAsTextWithItsNextTry() {
     route(RouteTls.ROUTE_TLS_ACME);
     store(failed(interim(), "100%s\nwrong"));
-    var shop = requireNonNull(store.state().service("shop"));
-    assertThat(RouteDiagnosis.sentences(store.state(), shop, NOW))
+    assertThat(problems())
+        .map(Problem::getCause)
         .containsExactly(
-            "Routes: shop.example.com has no certificate from the CA: 100%s\\nwrong; the next try"
+            "Host shop.example.com has no certificate from the CA: 100%s\\nwrong; the next try"
                 + " is at 2027-01-01T00:01:00Z.");
   }
 
@@ -200,17 +205,18 @@ class RouteDiagnosisTest {
     commit(ChangeSets.update(node.build()));
     assertThat(problems()).as("without routes").isEmpty();
     route(RouteTls.ROUTE_TLS_ACME);
-    assertThat(problems()).hasSize(2);
-    assertThat(problems().getFirst().text())
-        .isEqualTo("node alpha can't listen on port 80: in use");
+    assertThat(problems())
+        .map(Problem::getCause)
+        .containsExactly("Node alpha can't listen on port 80: in use.");
+    assertThat(pages().getFirst().getRoutes(0).getProblemsList()).isEqualTo(problems());
 
     configure(config -> config.setNodeLabel("edge=yes"));
-    assertThat(problems().getFirst().text()).contains("skein node update --label-add edge=yes");
+    assertThat(problems().getFirst().getText()).contains("skein node update --label-add edge=yes");
     assertThat(column()).isEqualTo("waits for a serving node");
   }
 
   @Test
-  void tenThousandRoutesFitIntoMessagesAndTheWorstAreExplained() {
+  void tenThousandRoutesFitIntoMessagesAndShareTheirCause() {
     for (var service = 0; service < 100; service++) {
       var routes = new ArrayList<Route>();
       for (var i = service == 0 ? 2 : 0; i < 100; i++) {
@@ -220,15 +226,15 @@ class RouteDiagnosisTest {
       service("s" + service, routes);
     }
     route(RouteTls.ROUTE_TLS_ACME);
-    store(failed(interim(), "the CA refused"));
+    configure(RoutingConfig.Builder::clearAcme);
 
-    var pages = RouteListing.pages(ReadScope.all(store.state()), NOW);
+    var pages = pages();
     assertThat(pages.stream().mapToInt(RouteList::getRoutesCount).sum()).isEqualTo(10_000);
     assertThat(pages)
         .allMatch(page -> page.getSerializedSize() < ManagerChannels.MESSAGE_BYTES_MAX);
-    assertThat(problems()).hasSize(11);
-    assertThat(problems().getFirst().text()).contains("the CA refused");
-    assertThat(problems().getLast().text()).startsWith("9989 more certificates");
+    assertThat(problems()).hasSize(101);
+    assertThat(problems().get(99).getCausedBy()).isEqualTo(problems().getFirst().getId());
+    assertThat(problems().getLast().getText()).startsWith("9899 more routes");
   }
 
   private List<String> expiries() {

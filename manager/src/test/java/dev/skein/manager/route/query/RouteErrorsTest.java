@@ -1,0 +1,137 @@
+package dev.skein.manager.route.query;
+
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.plan.World;
+import dev.skein.manager.problem.ProblemFinder;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.ProblemRecords;
+import dev.skein.model.FeatureLevels;
+import dev.skein.model.RouteText;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Condition;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Problem;
+import dev.skein.state.ChangeSets;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class RouteErrorsTest {
+  private final World world = new World();
+  private final RouteAnswerCounter counter = new RouteAnswerCounter(world::now);
+  private List<Problem> problems = List.of();
+
+  @BeforeEach
+  void aServiceWithARoute() {
+    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
+    world.change(ChangeSets.create(cluster.build()));
+    for (var name : List.of("a", "b")) {
+      world.node(
+          name,
+          node -> {
+            node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
+            return node;
+          });
+    }
+    world.create(World.replicated("web", 1).addRoutes(RouteText.parse("shop.test:80,tls=off")));
+    world.work();
+    counter.begin();
+  }
+
+  private NodeStats.Builder report(int answers, int errors) {
+    var stats = NodeStats.newBuilder();
+    var route = stats.addRoutesBuilder().setServiceId(world.service("web").getId());
+    route.setHost("shop.test").setAnswers(answers).setErrors(errors);
+    return stats;
+  }
+
+  /// Reports the same counts again and again, and stores the list as the leader does.
+  private void visit(int times, int pauseSeconds, int answers, int errors) {
+    for (var i = 0; i < times; i++) {
+      world.pass(ofSeconds(pauseSeconds));
+      counter.add(report(answers, errors).build());
+      var seen =
+          new Observation(world.state(), Map.of(), List.of(), counter.current(), world.now());
+      problems = ProblemFinder.after(problems, seen, List.of());
+      var change = ProblemRecords.change(world.state(), problems, world.now());
+      if (change != null) {
+        world.change(change);
+      }
+    }
+  }
+
+  @Test
+  void aQuietSiteThatAlwaysFailsIsNoticedAtItsThirdRequest() {
+    visit(2, 20, 1, 1);
+    assertThat(problems).isEmpty();
+    visit(1, 20, 1, 1);
+    assertThat(problems).map(Problem::getId).containsExactly("route-errors/shop.test");
+    assertThat(problems.getFirst().getCondition()).isEqualTo(Condition.CONDITION_FAILING);
+    assertThat(problems.getFirst().getCause()).contains("3 of its latest 3 requests");
+    visit(16, 20, 0, 0);
+    assertThat(problems).as("without requests").isEmpty();
+  }
+
+  @Test
+  void neitherOneBurstNorASmallShareIsAProblem() {
+    visit(2, 2, 50, 50);
+    visit(10, 10, 0, 0);
+    assertThat(problems).isEmpty();
+    visit(60, 2, 100, 20);
+    assertThat(problems).isEmpty();
+  }
+
+  @Test
+  void theProblemEndsAtALowerShareThanItBegins() {
+    visit(30, 2, 100, 30);
+    assertThat(problems).map(Problem::getCondition).containsExactly(Condition.CONDITION_DEGRADED);
+    visit(60, 2, 100, 15);
+    assertThat(problems).hasSize(1);
+    visit(30, 2, 100, 5);
+    assertThat(problems).isEmpty();
+  }
+
+  @Test
+  void aNewLeaderKeepsTheProblemUntilItKnowsBetter() {
+    visit(6, 20, 1, 1);
+    counter.begin();
+    visit(1, 20, 0, 0);
+    assertThat(problems).hasSize(1);
+    visit(1, 20, 1, 1);
+    assertThat(problems).hasSize(1);
+    visit(1, 2, 30, 0);
+    assertThat(problems).isEmpty();
+  }
+
+  @Test
+  void aServiceThatWasScaledToZeroHasNoProblem() {
+    world.scale("web", 0).work();
+    visit(6, 20, 1, 1);
+    assertThat(problems).isEmpty();
+  }
+
+  private NodeStats failing(String cause, int ageSeconds) {
+    var stats = report(0, 0);
+    var failure = stats.getRoutesBuilder(0).addFailuresBuilder().setCause(cause).setStatus(502);
+    failure.setCount(2).setDetail("aged " + ageSeconds).setAge(Times.proto(ofSeconds(ageSeconds)));
+    return stats.build();
+  }
+
+  @Test
+  void theNodesCausesAreJoinedAndTheLatestComesFirst() {
+    var ofA = failing("closed", 30).toBuilder().mergeFrom(failing("reset", 20)).build();
+    var stats = Map.of("a", ofA, "b", failing("closed", 10));
+    var listing = new RouteListing(ReadScope.all(world.state()), stats, List.of(), world.now());
+    var failures = listing.pages().getFirst().getRoutes(0).getFailuresList();
+    assertThat(failures)
+        .map(each -> each.getCount() + " " + each.getNode() + " " + each.getDetail())
+        .containsExactly("4 b aged 10", "2 a aged 20");
+    assertThat(Times.instant(failures.getFirst().getTime()))
+        .isEqualTo(world.now().minusSeconds(10));
+  }
+}

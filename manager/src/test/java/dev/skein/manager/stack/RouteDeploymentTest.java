@@ -1,0 +1,189 @@
+package dev.skein.manager.stack;
+
+import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_DEPLOYING;
+import static dev.skein.proto.v1.RouteProbeResult.ROUTE_PROBE_RESULT_ANSWERS;
+import static dev.skein.proto.v1.RouteProbeResult.ROUTE_PROBE_RESULT_OTHER_PROTOCOL;
+import static dev.skein.proto.v1.RouteProbeResult.ROUTE_PROBE_RESULT_REFUSES;
+import static java.time.Duration.ofSeconds;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.route.query.RouteProblems;
+import dev.skein.model.RouteText;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.DependencyCondition;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.RouteProbe;
+import dev.skein.proto.v1.RouteProbeResult;
+import dev.skein.state.ChangeSets;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class RouteDeploymentTest extends StackWorld {
+  @BeforeEach
+  void aServiceWithARoute() {
+    spec("web").addRoutes(RouteText.parse("shop.test:8080,tls=off"));
+    file.setRollbackOnFailure(true);
+  }
+
+  private void start() throws Exception {
+    deploy();
+    world.work();
+  }
+
+  private static RouteProbe.Builder result(RouteProbeResult result) {
+    return RouteProbe.newBuilder().setPort(8080).setResult(result);
+  }
+
+  private void probed(RouteProbe.Builder probe) {
+    var task = task("web");
+    var status = task.getStatus().toBuilder().clearRouteProbes().addRouteProbes(probe);
+    world.change(ChangeSets.status(task, status.build()));
+    world.settle();
+  }
+
+  private void describeNodes(Consumer<NodeDescription.Builder> edit) {
+    for (var name : List.of("a", "b")) {
+      var node = requireNonNull(world.state().node(name)).toBuilder();
+      edit.accept(node.getDescriptionBuilder());
+      world.change(ChangeSets.update(node.build()));
+    }
+    world.settle();
+  }
+
+  private String message() throws Exception {
+    return status().getServices(0).getMessage();
+  }
+
+  private List<Problem> problems() {
+    return RouteProblems.of(new Observation(world.state(), Map.of(), List.of(), world.now()));
+  }
+
+  @Test
+  void aWrongPortIsAwaitedAndThenEndsInAWarningAndAProblem() throws Exception {
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES).addListening(80));
+    world.pass(ofSeconds(29));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYING);
+    assertThat(message())
+        .isEqualTo(
+            "waits for route shop.test: Replica web.1 refuses port 8080: it listens on port"
+                + " 80.");
+    assertThat(problems()).isEmpty();
+
+    world.pass(ofSeconds(1));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(message()).startsWith("route shop.test does not answer: Replica web.1 refuses");
+    assertThat(problems()).map(Problem::getId).containsExactly("route-unanswered/shop.test");
+    assertThat(problems().getFirst().getRepair()).contains("--route-add shop.test:80 web");
+  }
+
+  @Test
+  void aSlowStarterIsNeitherFailedNorAProblem() throws Exception {
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES));
+    world.pass(ofSeconds(89));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(message()).contains("It may still be starting.");
+    assertThat(problems()).isEmpty();
+    world.pass(ofSeconds(1));
+    assertThat(problems()).hasSize(1);
+    probed(result(ROUTE_PROBE_RESULT_ANSWERS));
+    assertThat(problems()).isEmpty();
+  }
+
+  @Test
+  void anAnswerEndsTheWait() throws Exception {
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES));
+    world.pass(ofSeconds(12));
+    probed(result(ROUTE_PROBE_RESULT_ANSWERS));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(message()).isEmpty();
+  }
+
+  @Test
+  void tlsAndALoopbackAddressAreNotAwaited() throws Exception {
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES).addLoopback(8080));
+    assertThat(problems().getFirst().getText()).contains("only on a loopback", "0.0.0.0:8080");
+    probed(result(ROUTE_PROBE_RESULT_OTHER_PROTOCOL));
+    world.pass(ofSeconds(5));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(message()).contains("speaks TLS on port 8080", "shop.test:8080,tls=passthrough");
+  }
+
+  @Test
+  void aShortTimeoutEndsTheWaitAndFailsNothing() throws Exception {
+    file.setTimeout(Times.proto(ofSeconds(15)));
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES));
+    world.pass(ofSeconds(15));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(status().getRevision()).isOne();
+  }
+
+  @Test
+  void theWaitHoldsUpNoDependant() throws Exception {
+    depend("client", "web", DependencyCondition.DEPENDENCY_CONDITION_HEALTHY);
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES));
+    world.passWorking(ofSeconds(6));
+    assertThat(world.running("client")).hasSize(1);
+  }
+
+  @Test
+  void theFirstProbeIsAwaitedBriefly() throws Exception {
+    start();
+    world.pass(ofSeconds(9));
+    assertThat(message()).isEqualTo("waits for the first probe of route shop.test");
+    world.pass(ofSeconds(1));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+  }
+
+  @Test
+  void anOlderNodeIsNotAwaited() throws Exception {
+    describeNodes(node -> node.setFeatureLevel(6));
+    start();
+    world.pass(ofSeconds(5));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(problems()).isEmpty();
+  }
+
+  @Test
+  void aProxyIsAwaitedWhileItStartsAndIsThenTheCause() throws Exception {
+    start();
+    probed(result(ROUTE_PROBE_RESULT_ANSWERS));
+    describeNodes(node -> node.getProxyOutageBuilder().setReason("the HTTP proxy is slow"));
+    world.pass(ofSeconds(10));
+    assertThat(message()).startsWith("waits for route shop.test: Node a serves no routes");
+    assertThat(problems()).isEmpty();
+
+    describeNodes(node -> node.getProxyOutageBuilder().setOverdue(true));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(message()).contains("does not answer", "the HTTP proxy is slow");
+    assertThat(problems())
+        .map(each -> each.getId() + " " + each.getCausedBy())
+        .containsExactly(
+            "proxy-down/a ", "proxy-down/b ", "route-unanswered/shop.test proxy-down/a");
+  }
+
+  @Test
+  void aRouteWithoutReplicasFollowsFromItsServiceUnlessThatIsWanted() throws Exception {
+    deploy();
+    world.settle();
+    assertThat(problems()).as("while it starts").isEmpty();
+    for (var i = 0; i < 3; i++) {
+      world.fail(task("web")).pass(ofSeconds(6));
+    }
+    assertThat(problems()).map(Problem::getCausedBy).containsExactly("replicas-failing/web");
+    world.scale("web", 0).work();
+    assertThat(problems()).isEmpty();
+  }
+}

@@ -38,6 +38,13 @@ public final class TaskStates {
     return !isAfter(task.getDesiredState(), TaskState.TASK_STATE_RUNNING);
   }
 
+  /// Whether a task's error or warning says that the kernel killed a process for lack of memory.
+  /// Nodes of all releases use these words.
+  public static boolean tellsOfMemoryKill(String text) {
+    return text.contains("the kernel killed a process of the task: out of memory")
+        || (text.startsWith("task: non-zero exit") && text.endsWith("), out of memory"));
+  }
+
   public static boolean isBefore(TaskState a, TaskState b) {
     return a.getNumber() < b.getNumber();
   }

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.LogSettings;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.ProxyOutage;
+import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.AgentConfig;
 import dev.skein.worker.agent.AgentListener;
@@ -41,6 +42,7 @@ import dev.skein.worker.route.NodeRouting;
 import dev.skein.worker.route.RouteMetrics;
 import dev.skein.worker.route.RouteProber;
 import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.stats.OutlookSampler;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
 import dev.skein.worker.transfer.NodeTransfers;
@@ -108,6 +110,8 @@ public final class WorkerNode implements AutoCloseable {
   private final Thread watcher;
   private final Thread meter;
   private final Thread imageCollector;
+  private final Thread forecaster;
+  private volatile NodeOutlook outlook = NodeOutlook.getDefaultInstance();
   private Set<PortKey> unserved = Set.of();
   private volatile Optional<ProxyOutage> proxyOutage = Optional.empty();
   private volatile boolean closed;
@@ -195,6 +199,20 @@ public final class WorkerNode implements AutoCloseable {
         Thread.ofVirtual()
             .name("node-stats")
             .unstarted(() -> measure(new StatsSampler(config.nanoTime())));
+    var outlooks =
+        new OutlookSampler(
+            List.of(
+                Objects.requireNonNull(config.directory().getParent()),
+                config.directory().resolveSibling("volumes")),
+            runtimes.containers(),
+            runtimes.all(),
+            transfer.wallClock(),
+            config.nanoTime());
+    forecaster =
+        Thread.ofVirtual()
+            .name("node-outlook")
+            .unstarted(
+                () -> repeat(OutlookSampler.PERIOD, () -> outlook = outlooks.sample(session())));
     watcher =
         Thread.ofVirtual()
             .name("node-description")
@@ -291,6 +309,8 @@ public final class WorkerNode implements AutoCloseable {
     volumes.received(message);
     if (message.hasAccepted()) {
       transfers.sessionBegan();
+      // The leader may be another, with another clock.
+      LockSupport.unpark(forecaster);
     }
     if (message.hasHoldingsChanged()) {
       transfers.holdings().check();
@@ -354,6 +374,7 @@ public final class WorkerNode implements AutoCloseable {
     takeover.start();
     watcher.start();
     meter.start();
+    forecaster.start();
     imageCollector.start();
   }
 
@@ -364,7 +385,7 @@ public final class WorkerNode implements AutoCloseable {
         // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
         noteUnserved();
         var sample = sampler.sample(tasks(), this::usage, mesh.stats(), mesh.httpStats());
-        var report = sample.toBuilder().setLogForwardingError(forwarder.error()).build();
+        var report = sample.toBuilder().setLogForwardingError(forwarder.error()).setOutlook(outlook).build();
         tell(present -> present.measured(report));
       }
     }
@@ -482,6 +503,11 @@ public final class WorkerNode implements AutoCloseable {
     RouteMetrics.report(metrics, mesh.httpStats(), table);
   }
 
+  /// The way to the leader; null without a session.
+  private @Nullable Channel session() {
+    return Optional.ofNullable(present()).flatMap(Agent::leader).orElse(null);
+  }
+
   private @Nullable Agent present() {
     return agent.isDone() && !agent.isCompletedExceptionally() ? agent.join() : null;
   }
@@ -530,6 +556,7 @@ public final class WorkerNode implements AutoCloseable {
     engine.close();
     LockSupport.unpark(watcher);
     LockSupport.unpark(meter);
+    LockSupport.unpark(forecaster);
     LockSupport.unpark(imageCollector);
     try {
       takeover.join();

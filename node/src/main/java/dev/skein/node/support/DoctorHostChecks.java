@@ -7,6 +7,7 @@ import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
 import com.sun.management.UnixOperatingSystemMXBean;
+import dev.skein.host.file.DiskSpace;
 import dev.skein.model.Defaults;
 import dev.skein.model.RuntimeKind;
 import dev.skein.overlay.wiring.KernelSupport;
@@ -20,7 +21,6 @@ import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
@@ -35,8 +35,6 @@ import org.jspecify.annotations.Nullable;
 /// Checks this host's disks, its open files, and the abilities of its kernel and containerd.
 final class DoctorHostChecks {
   private static final long MIB = 1 << 20;
-  private static final long FREE_BYTES_MIN = 64 * MIB;
-  private static final int USED_PERCENT_WARNING = 90;
 
   /// Each change of the cluster waits for the fsync of a majority.
   private static final long FSYNC_MILLIS_WARNING = 50;
@@ -48,29 +46,35 @@ final class DoctorHostChecks {
 
   /// Spreads the samples over time, to meet a disk that only stalls now and then.
   private static final long PAUSE_NANOS = 50_000_000;
+
   private static final int BLOCK_BYTES = 4096;
   private static final int NAMES_MAX = 5;
 
   private DoctorHostChecks() {}
 
   static Finding space(Path root) throws IOException {
-    var disk = Files.getFileStore(root);
-    var free = disk.getUsableSpace();
-    var used = disk.getTotalSpace() - disk.getUnallocatedSpace();
-    var percent = 100 * used / Math.max(1, used + free);
-    var seen = "%s is %d %% full, %d MiB are free".formatted(root, percent, free / MIB);
+    var disk = DiskSpace.of(root);
+    var bytes = disk.bytes();
+    var seen =
+        "%s is %d %% full, %d MiB are free"
+            .formatted(root, (int) bytes.percent(), bytes.free() / MIB);
+    var lacksInodes =
+        disk.inodes().full() || disk.inodes().percent() >= DiskSpace.NEARLY_FULL_PERCENT;
+    if (lacksInodes) {
+      seen += ", but only %d inodes".formatted(disk.inodes().free());
+    }
     var advice = ". Make room, but delete nothing in raft/: a manager stops when it can't write.";
-    if (free < FREE_BYTES_MIN) {
+    if (bytes.full() || disk.inodes().full()) {
       return failure("disk space", seen + advice);
     }
-    return percent >= USED_PERCENT_WARNING
+    return lacksInodes || bytes.percent() >= DiskSpace.NEARLY_FULL_PERCENT
         ? warning("disk space", seen + advice)
         : ok("disk space", seen);
   }
 
   static Finding imageSpace(double usedPercent) {
     var seen = "containerd's disk is " + Math.round(usedPercent) + " % full";
-    return usedPercent >= USED_PERCENT_WARNING
+    return usedPercent >= DiskSpace.NEARLY_FULL_PERCENT
         ? warning(
             "image space",
             seen + ". Run \"skein image prune --all\" on this node, or enlarge the disk.")

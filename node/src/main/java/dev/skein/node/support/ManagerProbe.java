@@ -2,6 +2,7 @@ package dev.skein.node.support;
 
 import com.google.protobuf.Empty;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.ClockSkew;
 import dev.skein.model.Times;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.CheckupGrpc;
@@ -13,7 +14,6 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -38,19 +38,14 @@ record ManagerProbe(String address, @Nullable Pong pong, Duration ahead, String 
       var before = clock.instant();
       var pong = manager.ping(Empty.getDefaultInstance());
       return new ManagerProbe(
-          address, pong, ahead(before, Times.instant(pong.getTime()), clock.instant()), "");
+          address,
+          pong,
+          ClockSkew.ahead(before, Times.instant(pong.getTime()), clock.instant()),
+          "");
     } catch (StatusRuntimeException e) {
       var old = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
       return new ManagerProbe(address, null, Duration.ZERO, old ? "" : Findings.reason(e));
     }
-  }
-
-  /// The manager read its clock at some time during the call, so the call's duration is not skew.
-  static Duration ahead(Instant before, Instant theirs, Instant after) {
-    if (theirs.isBefore(before)) {
-      return Duration.between(theirs, before);
-    }
-    return theirs.isAfter(after) ? Duration.between(theirs, after) : Duration.ZERO;
   }
 
   /// Why a manager's Raft port takes no connection; empty if it does. Blocks.

@@ -6,6 +6,7 @@ import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.warning;
 
 import dev.skein.manager.plan.RecordedWait;
+import dev.skein.model.ClockSkew;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.LocalNodeInfo;
 import java.time.Duration;
@@ -18,8 +19,6 @@ import java.util.stream.Collectors;
 
 /// Judges a node's place in its swarm. Pure.
 final class MemberChecks {
-  private static final Duration CLOCK_WARNING = Duration.ofSeconds(1);
-
   /// A node renews its certificate before four fifths of its life have passed.
   private static final int LAST_PART_OF_LIFE = 10;
 
@@ -109,26 +108,18 @@ final class MemberChecks {
     return failed.stream().map(problem -> failure(check, problem + advice)).toList();
   }
 
-  /// Compares with the median manager, so that one manager's wrong clock is blamed on it alone.
   static Finding clock(List<ManagerProbe> probes) {
     var differences =
-        probes.stream()
-            .filter(probe -> probe.pong() != null)
-            .map(ManagerProbe::ahead)
-            .sorted(Comparator.comparing(Duration::abs))
-            .toList();
+        probes.stream().filter(probe -> probe.pong() != null).map(ManagerProbe::ahead).toList();
     if (differences.isEmpty()) {
       return skipped("clock", "no manager tells its time");
     }
-    var ahead = differences.get(differences.size() / 2);
-    if (ahead.abs().compareTo(CLOCK_WARNING) < 0) {
+    var ahead = ClockSkew.median(differences);
+    if (!ClockSkew.isWrong(ahead)) {
       return ok("clock", "agrees with the managers'");
     }
     var detail =
-        "%d s %s the managers'. Run \"timedatectl set-ntp true\" on all nodes."
-            .formatted(
-                ahead.abs().plusMillis(500).toSeconds(),
-                ahead.isNegative() ? "behind" : "ahead of");
+        ClockSkew.text(ahead) + " the managers'. Run \"timedatectl set-ntp true\" on all nodes.";
     return ahead.abs().compareTo(RecordedWait.AHEAD_MAX) > 0
         ? failure("clock", detail)
         : warning("clock", detail);

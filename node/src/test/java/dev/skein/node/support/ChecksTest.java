@@ -3,6 +3,7 @@ package dev.skein.node.support;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.problem.ProblemFinder;
+import dev.skein.model.ClockSkew;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
@@ -100,7 +101,7 @@ class ChecksTest {
 
   @Test
   void aSlowCallIsNoWrongClock() {
-    assertThat(ManagerProbe.ahead(NOW, NOW.plusSeconds(1), NOW.plusSeconds(5))).isZero();
+    assertThat(ClockSkew.ahead(NOW, NOW.plusSeconds(1), NOW.plusSeconds(5))).isZero();
   }
 
   @ParameterizedTest

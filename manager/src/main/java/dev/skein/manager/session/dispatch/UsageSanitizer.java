@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.RouteTraffic;
@@ -18,6 +19,8 @@ record UsageSanitizer(ReportSanitizer intake) {
   private static final int ROUTES_MAX = 256;
   private static final int FAILURES_MAX = 4;
   private static final int CAUSE_CHARS = 64;
+  /// The bytes and the inodes of three file systems.
+  private static final int DISKS_MAX = 6;
 
   /// @param isTask whether a task belongs to the node
   /// @param isService whether a service exists
@@ -28,6 +31,9 @@ record UsageSanitizer(ReportSanitizer intake) {
     }
     taken.setLogForwardingError(
         intake.line("forwarding error", told.getLogForwardingError(), ReportSanitizer.TEXT_CHARS));
+    if (told.hasOutlook()) {
+      taken.setOutlook(outlook(told.getOutlook(), isTask));
+    }
     var tasks = new HashSet<String>();
     for (var task : told.getTasksList()) {
       // A task may just have been removed; that is not worth a remark.
@@ -66,6 +72,29 @@ record UsageSanitizer(ReportSanitizer intake) {
           .setCount(intake.amount("requests", failure.getCount()))
           .setAge(Times.proto(Duration.ofSeconds(age)));
     }
+    return taken.build();
+  }
+
+  private NodeOutlook outlook(NodeOutlook told, Predicate<String> isTask) {
+    var taken = NodeOutlook.newBuilder().setUsedContainerd(told.getUsedContainerd());
+    if (told.hasClockAheadMillis()) {
+      var most = ReportSanitizer.AMOUNT;
+      taken.setClockAheadMillis(Math.clamp(told.getClockAheadMillis(), -most, most));
+    }
+    for (var disk : told.getDisksList().stream().limit(DISKS_MAX).toList()) {
+      taken
+          .addDisksBuilder()
+          .setPath(intake.line("path", disk.getPath(), ReportSanitizer.WORD_CHARS))
+          .setInodes(disk.getInodes())
+          .setFull(disk.getFull())
+          .setUsedPercent(Math.clamp(disk.getUsedPercent(), 0, 100))
+          .setHoursLeft(Math.max(0, disk.getHoursLeft()));
+    }
+    told.getMemoryKilledTaskIdsList().stream()
+        .limit(ReportSanitizer.ITEMS)
+        .filter(isTask)
+        .distinct()
+        .forEach(taken::addMemoryKilledTaskIds);
     return taken.build();
   }
 

@@ -11,10 +11,12 @@ import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.EngineDescription;
+import dev.skein.proto.v1.FillingDisk;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.NamedGenericResource;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.Platform;
@@ -218,6 +220,26 @@ final class ReportSanitizerTest {
         .containsExactly(ServiceTraffic.newBuilder().setServiceId("web").build());
     assertThat(ReportSanitizer.AMOUNT * StateLimits.NODES / StateLimits.NODES)
         .isEqualTo(ReportSanitizer.AMOUNT);
+  }
+
+  @Test
+  void anOutlookIsTakenOverInRangeAndOnlyForOwnTasks() {
+    var outlook =
+        NodeOutlook.newBuilder()
+            .setClockAheadMillis(Long.MIN_VALUE)
+            .addAllMemoryKilledTaskIds(List.of("own", "own", "other's"));
+    for (var i = 0; i < 10; i++) {
+      outlook.addDisksBuilder().setPath("/a\nb").setUsedPercent(500).setHoursLeft(-1);
+    }
+    var told = NodeStats.newBuilder().setOutlook(outlook).build();
+
+    var taken = new UsageSanitizer(intake).stats(told, "own"::equals, _ -> true).getOutlook();
+
+    assertThat(taken.getClockAheadMillis()).isEqualTo(-ReportSanitizer.AMOUNT);
+    assertThat(taken.getMemoryKilledTaskIdsList()).containsExactly("own");
+    assertThat(taken.getDisksList())
+        .hasSize(6)
+        .containsOnly(FillingDisk.newBuilder().setPath("/a\uFFFDb").setUsedPercent(100).build());
   }
 
   private static NodeDescription.Builder described() {

@@ -10,13 +10,13 @@ import dev.skein.containerd.ImageRequest;
 import dev.skein.containerd.ListRequest;
 import dev.skein.containerd.PluginsResponse;
 import dev.skein.containerd.SnapshotUsage;
+import dev.skein.host.file.DiskSpace;
 import dev.skein.model.ImageName;
 import dev.skein.model.Times;
 import dev.skein.worker.containerd.Containerd;
 import dev.skein.worker.containerd.ContainerdException;
 import io.grpc.Status;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -226,6 +226,11 @@ public final class ImageRecords {
 
   /// Returns the usage of the layers' disk in percent.
   public double diskPercent() throws IOException {
+    return DiskSpace.of(layersDirectory()).bytes().percent();
+  }
+
+  /// Asks containerd where it keeps layers.
+  public Path layersDirectory() throws IOException {
     var root =
         containerd
             .call(
@@ -237,8 +242,6 @@ public final class ImageRecords {
             .flatMap(plugin -> Stream.ofNullable(plugin.getExportsMap().get("root")))
             .findFirst()
             .orElseThrow(() -> new IOException("containerd does not tell where it keeps layers"));
-    var disk = Files.getFileStore(Path.of(root));
-    var used = disk.getTotalSpace() - disk.getUnallocatedSpace();
-    return 100.0 * used / Math.max(1, used + disk.getUsableSpace());
+    return Path.of(root);
   }
 }

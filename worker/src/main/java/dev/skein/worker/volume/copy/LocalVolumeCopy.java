@@ -2,6 +2,7 @@ package dev.skein.worker.volume.copy;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.skein.host.file.DiskSpace;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Programs;
@@ -174,10 +175,8 @@ public final class LocalVolumeCopy {
 
   /// Throws unless so many further files would leave a tenth of the disk's inodes free.
   public void requireInodes(long count) throws IOException {
-    var command = List.of("stat", "--file-system", "--format=%d %c", notes.toString());
-    var inodes = Programs.run("stat", command, "").strip().split(" ", -1);
-    var total = Long.parseLong(inodes[1]);
-    if (total > 0 && Long.parseLong(inodes[0]) - count < total / 10) {
+    var inodes = DiskSpace.of(notes).inodes();
+    if (inodes.free() - count < inodes.used() / 10 + inodes.free() / 10) {
       throw new Impossible("the disk has too few inodes for a copy");
     }
   }

@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.job;
 
-import dev.skein.host.process.Programs;
+import dev.skein.host.file.DiskSpace;
 import dev.skein.proto.v1.InventoryQuestion;
 import dev.skein.proto.v1.StoredVolume;
 import dev.skein.proto.v1.VolumeAnswer;
@@ -12,7 +12,6 @@ import dev.skein.worker.volume.store.VolumeStaging;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -72,13 +71,11 @@ public final class VolumeQueryHandler implements AutoCloseable {
     for (var name : names) {
       inventory.addVolumes(stored(root, name));
     }
-    // Java does not tell of inodes. A file system that makes them on demand counts none.
-    var command = List.of("stat", "--file-system", "--format=%a %S %d %c", root.toString());
-    var room = Programs.run("stat", command, "").strip().split(" ", -1);
+    var room = DiskSpace.of(root);
     return inventory
         .addAllRetired(staging.spares().list(site::isOrdered))
-        .setFreeBytes(Long.parseLong(room[0]) * Long.parseLong(room[1]))
-        .setFreeFiles(room[3].equals("0") ? Long.MAX_VALUE : Long.parseLong(room[2]))
+        .setFreeBytes(room.bytes().free())
+        .setFreeFiles(room.inodes().free())
         .build();
   }
 

@@ -1,0 +1,66 @@
+package dev.skein.worker.stats;
+
+import dev.skein.host.file.DiskSpace;
+import dev.skein.proto.v1.FillingDisk;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Judges one supply of a file system, its bytes or its inodes, from a series of samples.
+///
+/// The trend looks only at the most that was free in each day, which ignores whatever comes and
+/// goes within a day. That amount must have shrunk on two days in a row, which one large write does
+/// not cause. It must also be lower than on any earlier day of the last week, which a weekly cycle
+/// is not. Not thread-safe.
+final class DiskTrend {
+  private static final int DAY = 24;
+  private static final int TREND_DAYS = 3;
+  private static final int KEPT_DAYS = 8;
+  private static final int WARN_HOURS = 7 * DAY;
+
+  // A warning ends later than it begins, so that it does not flap.
+  private static final int CALM_HOURS = 2 * WARN_HOURS;
+  private static final int CALM_PERCENT = DiskSpace.NEARLY_FULL_PERCENT - 2;
+
+  private final TreeMap<Long, Long> mostFreeByHour = new TreeMap<>();
+  private boolean nearlyFull;
+  private boolean filling;
+
+  /// Takes a sample. Returns the warning, without its path, or null if all is well.
+  ///
+  /// @param hour by a monotonic clock
+  FillingDisk.@Nullable Builder sample(DiskSpace.Supply supply, long hour) {
+    mostFreeByHour.merge(hour, supply.free(), Math::max);
+    mostFreeByHour.headMap(hour - KEPT_DAYS * DAY).clear();
+    var perDay = shrinksPerDay(hour);
+    var hoursLeft = perDay > 0 ? (double) supply.free() / perDay * DAY : Double.POSITIVE_INFINITY;
+    filling = hoursLeft < (filling ? CALM_HOURS : WARN_HOURS);
+    nearlyFull = supply.percent() >= (nearlyFull ? CALM_PERCENT : DiskSpace.NEARLY_FULL_PERCENT);
+    return filling || nearlyFull || supply.full()
+        ? FillingDisk.newBuilder()
+            .setUsedPercent((int) supply.percent())
+            .setFull(supply.full())
+            .setHoursLeft(filling ? (int) Math.max(1, hoursLeft) : 0)
+        : null;
+  }
+
+  private long shrinksPerDay(long hour) {
+    if (mostFreeByHour.firstKey() > hour - TREND_DAYS * DAY) {
+      return 0;
+    }
+    var yesterday = mostFree(hour, 1);
+    for (var daysAgo = TREND_DAYS; daysAgo < KEPT_DAYS; daysAgo++) {
+      var earlier = mostFree(hour, daysAgo);
+      if (earlier >= 0 && earlier <= yesterday) {
+        return 0;
+      }
+    }
+    return Math.min(mostFree(hour, 2) - yesterday, yesterday - mostFree(hour, 0));
+  }
+
+  /// Returns -1 for a day without samples.
+  private long mostFree(long hour, int daysAgo) {
+    var end = hour - (long) daysAgo * DAY;
+    return mostFreeByHour.subMap(end - DAY, false, end, true).values().stream()
+        .reduce(-1L, Math::max);
+  }
+}

@@ -17,6 +17,12 @@ public final class NodeStates {
     return node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
   }
 
+  /// Whether the node's daemon has announced a restart, and the leader still waits for it.
+  public static boolean isRestarting(Node node) {
+    return node.getStatus().hasRestartUntil()
+        && node.getStatus().getState() == NodeState.NODE_STATE_DISCONNECTED;
+  }
+
   public static boolean isActive(Node node) {
     return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE;
   }

@@ -3,17 +3,18 @@ package dev.skein.worker.stats;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.proto.v1.FillingDisk;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// Judges one supply of a file system, its bytes or its inodes, from a series of samples.
 ///
 /// The trend looks only at the most that was free in each day, which ignores whatever comes and
-/// goes within a day. That amount must have shrunk on two days in a row, which one large write does
-/// not cause. It must also be lower than on any earlier day of the last week, which a weekly cycle
-/// is not. Not thread-safe.
+/// goes within a day. That amount must have shrunk on three days in a row, which one large write
+/// does not cause. It must also be lower than on any earlier day of the last week, which a weekly
+/// cycle is not. Not thread-safe.
 final class DiskTrend {
   private static final int DAY = 24;
-  private static final int TREND_DAYS = 3;
+  private static final int TREND_DAYS = 4;
   private static final int KEPT_DAYS = 8;
   private static final int WARN_HOURS = 7 * DAY;
 
@@ -54,7 +55,10 @@ final class DiskTrend {
         return 0;
       }
     }
-    return Math.min(mostFree(hour, 2) - yesterday, yesterday - mostFree(hour, 0));
+    return IntStream.range(1, TREND_DAYS)
+        .mapToLong(daysAgo -> mostFree(hour, daysAgo) - mostFree(hour, daysAgo - 1))
+        .min()
+        .orElseThrow();
   }
 
   /// Returns -1 for a day without samples.

@@ -36,7 +36,7 @@ public final class Daemon implements AutoCloseable {
   /// @param version as the API reports it
   /// @param die ends the process at once when it can't go on safely
   /// @throws IOException if the data is unusable, a socket or port is taken, or the limit of open
-  ///     files is too low
+  ///   files is too low
   public Daemon(DaemonOptions options, String version, Runnable die) throws IOException {
     var openFiles = OpenFiles.here();
     files = new DaemonFiles(options.dataRoot());
@@ -93,6 +93,16 @@ public final class Daemon implements AutoCloseable {
       LOG.info("all tasks of this node have ended");
     } else {
       LOG.warn("not all tasks of this node have ended");
+    }
+  }
+
+  /// Asks the managers to leave this node's tasks in place until the next daemon has started. Call
+  /// it before [#close], while this node's manager can still help to commit that.
+  public void announceRestart() throws InterruptedException {
+    var member = node.member();
+    var worker = member == null ? null : member.worker();
+    if (worker != null) {
+      worker.announceRestart();
     }
   }
 

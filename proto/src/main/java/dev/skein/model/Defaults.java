@@ -50,6 +50,7 @@ public final class Defaults {
   public static final long REPLICAS = 1;
   public static final long TASK_HISTORY = 5;
   public static final Duration HEARTBEAT_PERIOD = Duration.ofSeconds(1);
+  private static final Duration RESTART_TIMEOUT = Duration.ofMinutes(2);
 
   /// Heartbeats that a node may miss before it is down.
   public static final int HEARTBEATS_MISSED = 3;
@@ -273,6 +274,13 @@ public final class Defaults {
     return orchestration.hasTaskHistoryRetentionLimit()
         ? orchestration.getTaskHistoryRetentionLimit()
         : TASK_HISTORY;
+  }
+
+  /// How long a node keeps its tasks after its daemon has announced a restart.
+  public static Duration restartTimeout(@Nullable Cluster cluster) {
+    return cluster != null && cluster.getSpec().getDispatcher().hasRestartTimeout()
+        ? Times.duration(cluster.getSpec().getDispatcher().getRestartTimeout())
+        : RESTART_TIMEOUT;
   }
 
   public static Duration heartbeatPeriod(Cluster cluster) {

@@ -38,6 +38,18 @@ public final class TaskStates {
     return !isAfter(task.getDesiredState(), TaskState.TASK_STATE_RUNNING);
   }
 
+  /// Whether the task was given up with its node, but goes on if the node returns in time.
+  public static boolean standsBy(Task task) {
+    return !task.getStandbyFor().isEmpty()
+        && task.getDesiredState() == TaskState.TASK_STATE_SHUTDOWN
+        && !isTerminal(task.getStatus().getState());
+  }
+
+  /// The desired state that the task's node is told.
+  public static TaskState toldDesired(Task task) {
+    return standsBy(task) ? TaskState.TASK_STATE_RUNNING : task.getDesiredState();
+  }
+
   /// Whether a task's error or warning says that the kernel killed a process for lack of memory.
   /// Nodes of all releases use these words.
   public static boolean tellsOfMemoryKill(String text) {

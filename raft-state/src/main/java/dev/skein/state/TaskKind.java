@@ -83,6 +83,7 @@ final class TaskKind extends Kind<Task> {
     }
     var desired = before.getDesiredState();
     if (desired != after.getDesiredState()
+        && TaskStates.toldDesired(before) != after.getDesiredState()
         && !TaskStates.mayBeDesired(desired, after.getDesiredState())) {
       return "task %s, desired %s, cannot be desired %s"
           .formatted(before.getId(), desired, after.getDesiredState());

@@ -542,6 +542,14 @@ public final class WorkerNode implements AutoCloseable {
     return ended;
   }
 
+  /// See [Agent#announceRestart]; does nothing until the tasks are taken over.
+  public void announceRestart() throws InterruptedException {
+    var present = present();
+    if (present != null && !leaving) {
+      present.announceRestart();
+    }
+  }
+
   /// Ends the session in order and stops the mesh. Tasks keep running.
   @Override
   public void close() {

@@ -156,7 +156,7 @@ public final class DaemonCommand implements CommandProvider {
       while (!context.interrupts().await(IdleMemory.INTERVAL.toNanos())) {
         memory.check();
       }
-      HostShutdown.stopTasksIfDue(daemon, context.interrupts());
+      HostShutdown.prepareStop(daemon, context.interrupts());
     }
     return ExitCode.SUCCESS;
   }

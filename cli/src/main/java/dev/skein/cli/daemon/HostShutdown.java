@@ -14,13 +14,16 @@ final class HostShutdown {
 
   private HostShutdown() {}
 
-  /// Stops the daemon's tasks if the host shuts down. Call this after the signal.
-  static void stopTasksIfDue(Daemon daemon, Interrupts interrupts) throws IOException {
+  /// Stops the daemon's tasks if the host shuts down, and otherwise announces a restart. Call this
+  /// after the signal.
+  static void prepareStop(Daemon daemon, Interrupts interrupts) throws IOException {
     // Each step has its own time limit.
     interrupts.arm(Long.MAX_VALUE);
     try {
       if (isUnderWay()) {
         daemon.stopTasks();
+      } else {
+        daemon.announceRestart();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

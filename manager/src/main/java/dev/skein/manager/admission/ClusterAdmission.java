@@ -135,6 +135,7 @@ record ClusterAdmission(SecureRandom random) {
         dispatcher.hasHeartbeatPeriod(),
         dispatcher.getHeartbeatPeriod(),
         HEARTBEAT_MIN);
+    DurationRules.check("restart timeout", dispatcher.getRestartTimeout());
     if (spec.getOrchestration().getPlacementStrategy() == PlacementStrategy.UNRECOGNIZED) {
       throw invalid(
           "unknown placement strategy %d: use spread or binpack",

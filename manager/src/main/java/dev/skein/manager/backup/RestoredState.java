@@ -200,6 +200,7 @@ public final class RestoredState {
     if (!NodeStates.isDown(node)) {
       worker
           .getStatusBuilder()
+          .clearRestartUntil()
           .setState(NodeState.NODE_STATE_UNKNOWN)
           .setMessage("not heard of since the restore")
           .setSince(restoration.getRestoredAt());

@@ -4,9 +4,11 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkUpdate;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /// All that a node knows of the cluster's networks. Immutable.
 ///
@@ -40,14 +42,19 @@ public record NetworkTable(
         update.hasIngress() ? update.getIngress() : base.ingress);
   }
 
-  /// This table with the endpoints of these nodes left out of [Overlay#ready], where a service has
-  /// others. [#whole] stays the same.
+  /// This table with the endpoints of these nodes, and then those of restarting nodes, left out of
+  /// [Overlay#ready], where a service has others. [#whole] stays the same.
   public NetworkTable avoiding(Set<String> nodeIds) {
-    if (nodeIds.isEmpty()) {
+    var restarting =
+        peers.values().stream()
+            .filter(NetworkPeer::getRestarting)
+            .map(NetworkPeer::getNodeId)
+            .collect(Collectors.toSet());
+    if (nodeIds.isEmpty() && restarting.isEmpty()) {
       return this;
     }
     var changed = new TreeMap<>(networks);
-    changed.replaceAll((_, overlay) -> overlay.avoiding(nodeIds));
+    changed.replaceAll((_, overlay) -> overlay.avoiding(List.of(nodeIds, restarting)));
     return new NetworkTable(Collections.unmodifiableMap(changed), peers, port, ingress);
   }
 

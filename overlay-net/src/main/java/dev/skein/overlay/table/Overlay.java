@@ -79,13 +79,17 @@ public final class Overlay {
   }
 
   /// This network with no traffic for these nodes, except for services that are nowhere else.
-  Overlay avoiding(Set<String> nodeIds) {
+  ///
+  /// @param nodeIds groups of nodes, the least usable first
+  Overlay avoiding(List<Set<String>> nodeIds) {
     var avoiding = new Overlay(network, services, endpoints);
-    avoiding.readyByService.replaceAll(
-        (_, all) -> {
-          var rest = all.stream().filter(each -> !nodeIds.contains(each.getNodeId())).toList();
-          return rest.isEmpty() ? all : rest;
-        });
+    for (var group : nodeIds) {
+      avoiding.readyByService.replaceAll(
+          (_, all) -> {
+            var rest = all.stream().filter(each -> !group.contains(each.getNodeId())).toList();
+            return rest.isEmpty() ? all : rest;
+          });
+    }
     return avoiding.readyByService.equals(readyByService) ? this : avoiding;
   }
 

@@ -100,7 +100,7 @@ final class CommitInvariants {
         before.getStatus().getState(),
         after.getStatus().getState());
     require(
-        !TaskStates.isBefore(after.getDesiredState(), before.getDesiredState()),
+        !TaskStates.isBefore(TaskStates.toldDesired(after), TaskStates.toldDesired(before)),
         "task %s was desired %s and then %s",
         after.getId(),
         before.getDesiredState(),

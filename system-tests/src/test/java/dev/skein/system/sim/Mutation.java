@@ -13,6 +13,7 @@ import dev.skein.manager.service.reconcile.CronJobPlanner;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import dev.skein.manager.service.restart.EvictPlanner;
 import dev.skein.manager.service.restart.RestartPlanner;
+import dev.skein.manager.service.restart.StandbyPlanner;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.model.NodeStates;
@@ -144,6 +145,8 @@ enum Mutation {
   A_MOVE_THAT_FAILS_IS_NEVER_GIVEN_UP(RearrangePlanner.class, without(Mutation::stops)),
 
   AN_EPHEMERAL_NODE_IS_REMOVED_WHILE_IT_IS_THERE(ReapPlanner.class, adding(Mutation::removing)),
+
+  A_LOST_TASK_NEVER_GOES_ON(StandbyPlanner.class, without(_ -> true)),
 
   A_RUNNING_TASK_IS_REAPED(ReapPlanner.class, adding(Mutation::reapingStopped)),
 

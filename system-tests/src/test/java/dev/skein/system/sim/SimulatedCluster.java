@@ -69,6 +69,7 @@ public final class SimulatedCluster {
   private final Admission admission = new Admission(List::of, new SecureRandom());
   private final MoveInvariant moves = new MoveInvariant();
   private final Convergence convergence = new Convergence(this);
+  private final RestartInvariant restarts = new RestartInvariant();
   private final UpdateInvariant updates = new UpdateInvariant();
   private final BudgetInvariant budgets = new BudgetInvariant();
   private final VolumeInvariant volumes = new VolumeInvariant();
@@ -223,6 +224,7 @@ public final class SimulatedCluster {
       case 5 -> stall(someWorker());
       case 6 -> fillDisk(someWorker());
       case 7 -> slowRegistry(someWorker());
+      case 8 -> daemonRestart(someWorker());
       default -> processFailure(someWorker());
     }
     time.after(chance.millis(200, 6_000), this::somethingBreaks);
@@ -281,6 +283,7 @@ public final class SimulatedCluster {
             ids,
             chance.millis(-1_000, 1_000),
             admission,
+            id -> worker(id).hostAnswers(),
             this::idle);
   }
 
@@ -294,6 +297,20 @@ public final class SimulatedCluster {
     trace("%s loses its daemon", worker.id());
     worker.killAgent();
     time.after(chance.millis(100, 8_000), worker::start);
+  }
+
+  private void daemonRestart(SimulatedWorker worker) {
+    trace("%s restarts its daemon", worker.id());
+    worker.restart(chance.millis(1_000, 20_000));
+    if (chance.in(5)) {
+      time.after(
+          chance.millis(0, 4_000),
+          () -> {
+            if (!calm) {
+              powerFailure(worker);
+            }
+          });
+    }
   }
 
   private void partition(SimulatedWorker worker) {
@@ -438,6 +455,7 @@ public final class SimulatedCluster {
     }
     CommitInvariants.check(commit);
     HealthInvariants.check(commit, (node, task) -> worker(node).wasHealthy(task));
+    restarts.check(commit, node -> worker(node).isAwaited());
     updates.check(commit, time.now());
     budgets.check(commit, time.now());
     StopInvariant.check(commit, time.now());

@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /// A leader during its term: the cores of the control loop and of the dispatcher, driven as by
 /// their real shells.
@@ -39,6 +40,7 @@ final class SimulatedManager {
   private final DispatcherCore dispatcher;
   private final TreeMap<Long, SimulatedSession> sessions = new TreeMap<>();
   private final Runnable onIdle;
+  private final Predicate<String> hostAnswers;
   private final ClusterStats measurements = new ClusterStats(this::clock);
   private final AutoscaleCore autoscale = new AutoscaleCore();
   private final Admission admission;
@@ -61,7 +63,9 @@ final class SimulatedManager {
       IdSource ids,
       Duration clockSkew,
       Admission admission,
+      Predicate<String> hostAnswers,
       Runnable onIdle) {
+    this.hostAnswers = hostAnswers;
     this.time = time;
     this.log = log;
     this.clockSkew = clockSkew;
@@ -136,6 +140,14 @@ final class SimulatedManager {
         case DispatchEffect.Measured(var nodeId, var stats) ->
             measurements.measured(nodeId, stats, clock());
         case DispatchEffect.Wanted(var services) -> measurements.wanted(services);
+        case DispatchEffect.ProbeHost(var nodeId, var _) ->
+            time.after(
+                Duration.ofMillis(5),
+                () -> {
+                  if (hostAnswers.test(nodeId)) {
+                    dispatcher.hostAnswered(nodeId, clock());
+                  }
+                });
         case DispatchEffect.Warn(var nodeId, var message) ->
             throw new Violation("node %s says what it may not: %s".formatted(nodeId, message));
         case DispatchEffect.Propose(var number, var set) ->

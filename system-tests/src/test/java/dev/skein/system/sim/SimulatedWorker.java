@@ -68,6 +68,8 @@ final class SimulatedWorker {
   private boolean diskFull;
   private boolean slowRegistry;
   private boolean left;
+  private boolean powered = true;
+  private boolean awaited;
 
   /// @param address the node's IP address
   SimulatedWorker(
@@ -97,6 +99,16 @@ final class SimulatedWorker {
 
   boolean isCutOff() {
     return cutOff;
+  }
+
+  boolean hostAnswers() {
+    return powered && !cutOff;
+  }
+
+  /// Whether a leader has confirmed the daemon's restart, and nothing else has happened to the
+  /// node.
+  boolean isAwaited() {
+    return awaited;
   }
 
   boolean isDiskFull() {
@@ -168,6 +180,7 @@ final class SimulatedWorker {
     }
     var starting = new AgentCore(meshOnDisk);
     agent = starting;
+    powered = true;
     site = new SimulatedJobExecutor(this, cluster, time, chance);
     agentLife++;
     heartbeat = null;
@@ -186,6 +199,25 @@ final class SimulatedWorker {
     connectAfter(chance.millis(10, 300));
   }
 
+  /// Stops the agent as SIGTERM does, and starts the next one after a pause.
+  void restart(Duration pause) {
+    on(new AgentEvent.Restart());
+    stopOnceNoted(time.now().plusSeconds(5), pause);
+  }
+
+  private void stopOnceNoted(Instant latest, Duration pause) {
+    later(
+        Duration.ofMillis(50),
+        () -> {
+          if (agent != null && !agent.mayRestart() && time.now().isBefore(latest)) {
+            stopOnceNoted(latest, pause);
+          } else if (agent != null) {
+            killAgent();
+            time.after(pause, this::start);
+          }
+        });
+  }
+
   /// Kills the agent; the processes continue.
   void killAgent() {
     agent = null;
@@ -201,6 +233,8 @@ final class SimulatedWorker {
   void powerOff() {
     killAgent();
     processes.clear();
+    powered = false;
+    awaited = false;
     migrator.powerOff();
     volumes.powerOff();
   }
@@ -214,6 +248,7 @@ final class SimulatedWorker {
 
   void cutOff(boolean cut) {
     cutOff = cut;
+    awaited &= !cut;
   }
 
   /// The agent lives but gets no processor time, as on a machine that swaps.
@@ -267,6 +302,7 @@ final class SimulatedWorker {
     }
     var opened = cluster.open(this, manager);
     session = opened;
+    awaited = false;
     heard = time.now();
     var hello = agent.hello(description, address);
     opened.up(() -> manager.opened(opened, hello));
@@ -283,6 +319,7 @@ final class SimulatedWorker {
       from.breakOff();
     } else {
       heard = time.now();
+      awaited |= message.hasRestarting();
       if (site != null && message.hasVolumeOrders()) {
         site.follow(message.getVolumeOrders());
       }

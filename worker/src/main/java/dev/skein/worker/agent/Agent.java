@@ -53,6 +53,7 @@ public final class Agent implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Agent.class);
   private static final int BATCH = 256;
   private static final Duration CLOSE_PATIENCE = Duration.ofSeconds(5);
+  private static final Duration ELECTION_PATIENCE = Duration.ofSeconds(2);
   // Time to signal all tasks in turn, and to kill what is left of them.
   private static final Duration STOP_MARGIN = Duration.ofMinutes(1);
 
@@ -77,6 +78,7 @@ public final class Agent implements AutoCloseable {
   private final CompletableFuture<Void> quiet = new CompletableFuture<>();
   private final CompletableFuture<Void> recovered = new CompletableFuture<>();
   private final CompletableFuture<Void> idle = new CompletableFuture<>();
+  private final CompletableFuture<Void> mayRestart = new CompletableFuture<>();
   private NodeDescription description;
   private boolean stopping;
   private volatile boolean closed;
@@ -238,6 +240,15 @@ public final class Agent implements AutoCloseable {
     return true;
   }
 
+  /// Tells the managers that the daemon stops while its tasks go on, and waits a moment for them to
+  /// note it.
+  public void announceRestart() throws InterruptedException {
+    post(new AgentEvent.Restart());
+    if (!await(mayRestart, isConnected() ? CLOSE_PATIENCE : ELECTION_PATIENCE)) {
+      LOG.info("no leader has confirmed that it waits for this daemon's restart");
+    }
+  }
+
   /// Begins to stop the tasks that others reach through the node's address. The managers replace
   /// them.
   ///
@@ -331,6 +342,9 @@ public final class Agent implements AutoCloseable {
         if (connectAt != null && !now.isBefore(connectAt)) {
           link.connect(
               AgentMessage.newBuilder().setHello(core.hello(description, config.addr())).build());
+        }
+        if (core.mayRestart()) {
+          mayRestart.complete(null);
         }
         if (stopping && core.isIdle()) {
           idle.complete(null);

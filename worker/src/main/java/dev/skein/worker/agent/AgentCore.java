@@ -14,6 +14,7 @@ import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.MeshWaiting;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.Restarting;
 import dev.skein.proto.v1.RoutingApplied;
 import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.TaskState;
@@ -64,6 +65,9 @@ public final class AgentCore {
   private @Nullable Leaving leaving;
   private @Nullable Instant drainedAt;
   private boolean takesLeaving;
+  private boolean takesRestarting;
+  private boolean restarting;
+  private boolean restartNoted;
   private boolean meshChanged;
   private boolean sessionHasMesh;
   // The index of the session's latest routing update; 0 once it is confirmed.
@@ -108,6 +112,7 @@ public final class AgentCore {
             .setAddr(addr)
             .setDispatcherSession(sessionId)
             .setAppliedSequence(appliedSequence)
+            .setRestarting(restarting)
             .setShutdown(leaving != null && leaving.getShutdown());
     for (var task : tasks.values()) {
       if (!task.gone()) {
@@ -151,6 +156,11 @@ public final class AgentCore {
     return (refused || reports.isEmpty()) && isIdle();
   }
 
+  /// Whether the managers have noted the daemon's restart, or never will.
+  public boolean mayRestart() {
+    return restarting && (restartNoted || refused || (accepted && !takesRestarting));
+  }
+
   /// Whether no task runs here.
   public boolean isIdle() {
     return tasks.values().stream().allMatch(AgentCore::isDead);
@@ -188,6 +198,10 @@ public final class AgentCore {
       case AgentEvent.StopAll() -> {
         leave(Leaving.getDefaultInstance());
         stopNow(_ -> true, now);
+      }
+      case AgentEvent.Restart() -> {
+        restarting = true;
+        sendRestarting();
       }
       case AgentEvent.AddressLost() -> stopNow(WorkerTask::needsAddress, now);
       case AgentEvent.ShutDown() -> {
@@ -236,6 +250,7 @@ public final class AgentCore {
           effects.add(
               new AgentEffect.Unsubscribe(message.getLogUnsubscription().getSubscriptionId()));
       case NODE -> effects.add(new AgentEffect.NodeChanged(message.getNode()));
+      case RESTARTING -> restartNoted = true;
       case UPGRADE -> effects.add(new AgentEffect.UpgradeOrdered(message.getUpgrade()));
       // The agent keeps them apart from what the core saves.
       case FILES -> {}
@@ -255,9 +270,17 @@ public final class AgentCore {
       appliedSequence = 0;
     }
     takesLeaving = message.getTakesLeaving();
+    takesRestarting = message.getTakesRestarting();
     var period = message.getHeartbeatPeriod();
     effects.add(new AgentEffect.SessionReady(sessionId, Times.duration(period)));
     sendLeaving();
+    sendRestarting();
+  }
+
+  private void sendRestarting() {
+    if (accepted && takesRestarting && restarting) {
+      send(AgentMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
+    }
   }
 
   private void leave(Leaving how) {

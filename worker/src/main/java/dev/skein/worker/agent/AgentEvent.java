@@ -38,6 +38,9 @@ public sealed interface AgentEvent {
   /// The machine shuts down: have the managers withdraw every task, and stop those that they don't.
   record ShutDown() implements AgentEvent {}
 
+  /// The daemon is about to stop while its tasks go on: ask the managers to wait for the next one.
+  record Restart() implements AgentEvent {}
+
   /// The node has lost its address: stop the tasks that others reach through it.
   record AddressLost() implements AgentEvent {}
 

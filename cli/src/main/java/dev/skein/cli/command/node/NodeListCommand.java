@@ -11,6 +11,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ListingFlags;
+import dev.skein.model.UserText;
 import java.io.IOException;
 
 /// `skein node ls`
@@ -37,7 +38,22 @@ final class NodeListCommand {
     JsonArray nodes = client.list(ListingFlags.target("/nodes", arguments));
     boolean idsOnly = arguments.is("quiet") && !arguments.has("format");
     JsonObject info = idsOnly ? new JsonObject() : client.object("/info");
-    return ListingFlags.print(context, arguments, listing(info).addAll(nodes).sortBy("Hostname"));
+    int code =
+        ListingFlags.print(context, arguments, listing(info).addAll(nodes).sortBy("Hostname"));
+    if (!idsOnly && !arguments.has("format")) {
+      for (JsonElement node : nodes) {
+        if (Json.at(node, "Status.RestartUntil") != null) {
+          context
+              .err()
+              .println(
+                  UserText.oneLine(
+                      Json.text(node, "Description.Hostname")
+                          + ": "
+                          + Json.text(node, "Status.Message")));
+        }
+      }
+    }
+    return code;
   }
 
   private static Listing<JsonElement> listing(JsonObject info) {

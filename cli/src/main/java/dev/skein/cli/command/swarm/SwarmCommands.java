@@ -58,6 +58,8 @@ public final class SwarmCommands {
       Flag.duration("cert-expiry", "How long a node's certificate is valid, for example 2160h");
   private static final Flag HEARTBEAT =
       Flag.duration("dispatcher-heartbeat", "How often nodes report to a manager");
+  private static final Flag RESTART_TIMEOUT =
+      Flag.duration("restart-timeout", "How long a node keeps its tasks while its daemon restarts");
   private static final Flag HISTORY =
       Flag.uint("task-history-limit", "How many finished tasks are kept for each slot");
   private static final Flag SNAPSHOT_INTERVAL =
@@ -124,6 +126,7 @@ public final class SwarmCommands {
             AVAILABILITY,
             CERT_EXPIRY.byDefault("2160h0m0s"),
             HEARTBEAT.byDefault("1s"),
+            RESTART_TIMEOUT.byDefault("2m0s"),
             HISTORY.byDefault("5"),
             SNAPSHOT_INTERVAL.byDefault("10000"),
             STRATEGY.byDefault("spread"),
@@ -177,6 +180,7 @@ public final class SwarmCommands {
     arguments.copy("autolock", spec, "EncryptionConfig.AutoLockManagers");
     arguments.copy("cert-expiry", spec, "CAConfig.NodeCertExpiry");
     arguments.copy("dispatcher-heartbeat", spec, "Dispatcher.HeartbeatPeriod");
+    arguments.copy("restart-timeout", spec, "Dispatcher.RestartTimeout");
     arguments.copy("task-history-limit", spec, "Orchestration.TaskHistoryRetentionLimit");
     arguments.copy("auto-rebalance", spec, "Orchestration.AutoRebalance");
     arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
@@ -352,6 +356,7 @@ public final class SwarmCommands {
         .flags(
             CERT_EXPIRY,
             HEARTBEAT,
+            RESTART_TIMEOUT,
             HISTORY,
             SNAPSHOT_INTERVAL,
             STRATEGY,

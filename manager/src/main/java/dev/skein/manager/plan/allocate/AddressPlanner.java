@@ -129,7 +129,7 @@ public final class AddressPlanner implements Planner {
             && !TaskStates.wantsToRun(task)
             && SlotHistory.isLost(task, state)
             && released.add(task.getId())) {
-          plan.update(task.toBuilder().clearAttachments().build());
+          plan.update(task.toBuilder().clearAttachments().clearStandbyFor().build());
         }
       }
     }

@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Merges the changes of a round's planners into one per object, and these into change sets.
-/// Changes of one slot stay in one set: a task and its replacement must be committed together.
-/// So does a deployment's step, which begins with its stack and ends the round.
+/// Changes of one slot stay in one set: a task and its replacement must be committed together. So
+/// does a deployment's step, which begins with its stack and ends the round.
 final class ChangeMerge {
   /// Limits of one set, well below the store's: several are in flight at once, and a conflict costs
   /// little.
@@ -114,6 +114,7 @@ final class ChangeMerge {
     // A global service's task has its node before it gets generic resources there.
     if (!before.getNodeId().equals(after.getNodeId())
         || !before.getStartAfter().equals(after.getStartAfter())
+        || !before.getStandbyFor().equals(after.getStandbyFor())
         || before.getVolumesMoved() != after.getVolumesMoved()
         || before.getAttachmentsCount() != after.getAttachmentsCount()
         || !before.getGenericResourcesList().equals(after.getGenericResourcesList())) {

@@ -17,6 +17,7 @@ import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import dev.skein.manager.service.restart.EvictPlanner;
 import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.restart.SharedNamespacePlanner;
+import dev.skein.manager.service.restart.StandbyPlanner;
 import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.stack.StackPlanner;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
@@ -42,6 +43,7 @@ public final class Planners {
             (service, node) -> NodeRequirements.of(service).constraintsHold(node));
     return List.of(
         new FeatureLevelPlanner(FeatureLevels.PROGRAM),
+        new StandbyPlanner(),
         new VolumeJobPlanner(tasks, claims),
         claims,
         new VolumeJobReaper(),

@@ -4,6 +4,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.NodePaths;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Ports;
 import dev.skein.model.SharedNamespaces;
 import dev.skein.proto.v1.Node;
@@ -90,7 +91,8 @@ public final class PlacementReasons {
           "the node is "
               + switch (node.getStatus().getState()) {
                 case NODE_STATE_DOWN -> "down";
-                case NODE_STATE_DISCONNECTED -> "disconnected";
+                case NODE_STATE_DISCONNECTED ->
+                    NodeStates.isRestarting(node) ? "restarting" : "disconnected";
                 case NODE_STATE_READY -> "shutting down";
                 case NODE_STATE_UNKNOWN, UNRECOGNIZED -> "not yet heard of";
               };

@@ -158,12 +158,13 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
         }
         return;
       }
-      plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       var desired =
           history.hasOneStoppingBeside(task, state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
-      plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
+      var successor = tasks.successor(service.service(), task, slot, desired, now).build();
+      StandbyPlanner.giveUp(state, task, successor, plan);
+      plan.create(successor);
     }
 
     private void replaceEnded(

@@ -82,14 +82,14 @@ final class ConnectionDrains {
 
   void changed(ClusterState state, @Nullable Task before, Task after, Instant now) {
     watch(state, after, now);
-    if (before != null && TaskStates.wantsToRun(before)) {
+    if (before != null && isToldToRun(before)) {
       releaseUnpublished(after);
     }
   }
 
   /// Begins or ends the wait for the meshes, as the task's state requires.
   private void watch(ClusterState state, Task task, Instant now) {
-    if (TaskStates.wantsToRun(task)) {
+    if (isToldToRun(task)) {
       return;
     }
     if (!TaskStates.isRunning(task)) {
@@ -106,6 +106,10 @@ final class ConnectionDrains {
     }
   }
 
+  private static boolean isToldToRun(Task task) {
+    return TaskStates.wantsToRun(task) || TaskStates.standsBy(task);
+  }
+
   private static Duration stopGrace(ClusterState state, Task task) {
     var revision = SpecRevisions.of(state, task);
     return revision == null
@@ -115,7 +119,7 @@ final class ConnectionDrains {
 
   /// Releases a stopping task that no mesh knows.
   private void releaseUnpublished(Task task) {
-    if (!TaskStates.wantsToRun(task)
+    if (!isToldToRun(task)
         && !TaskStates.isTerminal(task.getStatus().getState())
         && !drains.containsKey(task.getId())) {
       release.accept(task.getNodeId(), task.getId());

@@ -21,6 +21,9 @@ public sealed interface DispatchEffect {
   /// Clients wait at a node's mesh for these services, which have no replica.
   record Wanted(List<String> serviceIds) implements DispatchEffect {}
 
+  /// Asks whether a node's host still answers; [DispatcherCore#hostAnswered] takes a success.
+  record ProbeHost(String nodeId, String addr) implements DispatchEffect {}
+
   /// Warns operators about a node. Frequent warnings are counted, not all logged.
   record Warn(String nodeId, String message) implements DispatchEffect {}
 

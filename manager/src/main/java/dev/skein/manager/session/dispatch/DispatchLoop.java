@@ -248,12 +248,22 @@ public final class DispatchLoop {
           }
         }
         case DispatchEffect.Warn(var nodeId, var message) -> complain(nodeId, message);
+        case DispatchEffect.ProbeHost(var nodeId, var addr) -> probe(nodeId, addr);
         case DispatchEffect.Propose(var proposal, var set) -> propose(proposal, set);
         case DispatchEffect.Measured(var nodeId, var stats) ->
             measurements.measured(nodeId, stats, clock.instant());
         case DispatchEffect.Wanted(var serviceIds) -> measurements.wanted(serviceIds);
       }
     }
+  }
+
+  private void probe(String nodeId, String addr) {
+    Thread.startVirtualThread(
+        () -> {
+          if (HostProbe.answers(addr)) {
+            execute(() -> core.hostAnswered(nodeId, clock.instant()));
+          }
+        });
   }
 
   private void complain(String nodeId, String message) {

@@ -19,6 +19,7 @@ import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.Restarting;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.state.ClusterState;
@@ -75,7 +76,7 @@ public final class DispatcherCore {
     this.state = state;
     timing = timing(state);
     reports = new ReportHandler(sessions, state, timing.period());
-    heartbeats = new HeartbeatMonitor(state, timing, standstill, sessions::warn, now);
+    heartbeats = new HeartbeatMonitor(state, timing, standstill, sessions::warn, this::probe, now);
     mesh = new MeshTable(state);
     networks =
         new NetworkFeed(
@@ -128,6 +129,9 @@ public final class DispatcherCore {
     heartbeats.opened(nodeId, hello.getAddr(), now);
     if (hello.getShutdown()) {
       heartbeats.shutsDown(nodeId);
+    }
+    if (hello.getRestarting()) {
+      heartbeats.restarts(nodeId, Defaults.restartTimeout(state.cluster()), now);
     }
     described(nodeId, hello.getDescription());
     sessions.accept(opened, timing.period());
@@ -197,9 +201,33 @@ public final class DispatcherCore {
           drains.gone(from.nodeId);
         }
       }
+      case RESTARTING -> {
+        heartbeats.restarts(from.nodeId, Defaults.restartTimeout(state.cluster()), now);
+        confirmRestart(from);
+      }
       case HELLO, MESSAGE_NOT_SET ->
           end(from, Status.Code.INVALID_ARGUMENT, "not a message of an open session", now);
     }
+  }
+
+  private void confirmRestart(NodeSession session) {
+    var node = state.node(session.nodeId);
+    if (node != null && heartbeats.hasStoredRestart(node)) {
+      sessions.send(
+          session, DispatcherMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
+    }
+  }
+
+  private void probe(String nodeId) {
+    var node = state.node(nodeId);
+    if (node != null && !node.getStatus().getAddr().isEmpty()) {
+      sessions.add(new DispatchEffect.ProbeHost(nodeId, node.getStatus().getAddr()));
+    }
+  }
+
+  /// The host of a node has answered a probe.
+  public void hostAnswered(String nodeId, Instant now) {
+    heartbeats.hostAnswered(nodeId, now);
   }
 
   /// A session ended.
@@ -346,6 +374,9 @@ public final class DispatcherCore {
             || !before.getContainerAttachmentsList().equals(after.getContainerAttachmentsList()))) {
       sessions.send(session, DispatcherMessage.newBuilder().setNode(after));
       followRouteNodes(session);
+    }
+    if (session != null) {
+      confirmRestart(session);
     }
     if (before == null
         || after == null

@@ -11,7 +11,8 @@ import java.time.Duration;
 ///   it: an agent restarted by its service manager is back within about a second, and its tasks run
 ///   on. Waiting two periods lets it return and still beats the missed heartbeats.
 /// - An orderly close means that the daemon is being replaced. Its tasks run on, and it gets longer
-///   to return so that an upgrade moves no task.
+///   to return. A daemon that has announced its restart gets the cluster's restart timeout, unless
+///   its host falls silent for this long.
 /// - A new leader has heard from no node. It counts from its takeover and adds time per node,
 ///   because a thousand handshakes take seconds.
 /// - After a standstill, the managers have just started or had no quorum for long. The nodes'

@@ -1,6 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.network.PeerAddressConflicts;
+import dev.skein.model.Defaults;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
@@ -14,13 +15,16 @@ import dev.skein.proto.v1.NodeStatus;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +48,7 @@ final class HeartbeatMonitor {
       new PriorityQueue<>(Comparator.comparing(Deadline::at));
   private final NodeWriteBatcher writes = new NodeWriteBatcher();
   private final BiConsumer<String, String> warn;
+  private final Consumer<String> probe;
   private DispatcherTiming timing;
   private int featureLevel;
 
@@ -55,6 +60,9 @@ final class HeartbeatMonitor {
     private String message = "";
     private @Nullable Instant unknownAt;
     private @Nullable Instant deadline;
+    // Both are set while the leader waits for a daemon that has announced its restart.
+    private @Nullable Instant restartUntil;
+    private @Nullable Instant probeAt;
     private @Nullable Instant queuedAt;
     private @Nullable NodeDescription description;
     private @Nullable String addr;
@@ -67,19 +75,29 @@ final class HeartbeatMonitor {
 
   /// @param standstill whether the cluster had no leader for long, or has just started
   /// @param warn takes a node's id and a warning for operators
+  /// @param probe takes the id of a node whose host is to be probed
   HeartbeatMonitor(
       ClusterState state,
       DispatcherTiming timing,
       boolean standstill,
       BiConsumer<String, String> warn,
+      Consumer<String> probe,
       Instant now) {
     this.timing = timing;
     this.warn = warn;
+    this.probe = probe;
     this.featureLevel = FeatureLevels.level(state.cluster());
     var usual = standstill ? timing.standstill() : timing.takeover();
     for (var node : state.nodes().values()) {
       var rejoin = timeToRejoin(state.cluster(), node);
       expect(node, rejoin.compareTo(usual) > 0 ? rejoin : usual, now);
+      if (NodeStates.isRestarting(node)) {
+        // Another leader's clock has set the time.
+        var stated = Times.instant(node.getStatus().getRestartUntil());
+        var until =
+            Collections.min(List.of(stated, now.plus(Defaults.restartTimeout(state.cluster()))));
+        awaitRestart(node.getId(), Collections.max(List.of(until, now.plus(usual))), now);
+      }
     }
   }
 
@@ -191,6 +209,46 @@ final class HeartbeatMonitor {
     }
   }
 
+  /// Records that a node's daemon stops while its tasks go on. The node takes no new tasks, and is
+  /// not down until the time is over or its host falls silent.
+  void restarts(String nodeId, Duration timeout, Instant now) {
+    var entry = entries.get(nodeId);
+    if (entry != null && entry.state == NodeState.NODE_STATE_READY && !entry.shuttingDown) {
+      awaitRestart(nodeId, now.plus(Collections.max(List.of(timeout, timing.closed()))), now);
+    }
+  }
+
+  private void awaitRestart(String nodeId, Instant until, Instant now) {
+    var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
+    var message =
+        "the daemon restarts; the node keeps its tasks until "
+            + until.truncatedTo(ChronoUnit.SECONDS);
+    become(nodeId, entry, NodeState.NODE_STATE_DISCONNECTED, message);
+    entry.unknownAt = null;
+    entry.restartUntil = until;
+    entry.probeAt = now;
+    watch(nodeId, entry, until);
+  }
+
+  /// Whether the node has announced a restart, and the log has all of it that it can store.
+  boolean hasStoredRestart(Node node) {
+    var entry = entries.get(node.getId());
+    return entry != null
+        && entry.restartUntil != null
+        && node.getStatus().getMessage().equals(entry.message);
+  }
+
+  /// Records that the host of a restarting node lives. From now on its silence means death; until
+  /// now it could be a firewall's doing.
+  void hostAnswered(String nodeId, Instant now) {
+    var entry = entries.get(nodeId);
+    if (entry != null && entry.restartUntil != null && now.isBefore(entry.restartUntil)) {
+      entry.postponed = 0;
+      // The queued probe comes before this deadline.
+      entry.deadline = Times.earlier(entry.restartUntil, now.plus(timing.closed()));
+    }
+  }
+
   private void wasShutDown(String nodeId, Entry entry) {
     entry.deadline = null;
     become(nodeId, entry, NodeState.NODE_STATE_DOWN, "the machine was shut down");
@@ -201,7 +259,7 @@ final class HeartbeatMonitor {
   /// @param inOrder whether the agent closed it; false when it broke
   void closed(String nodeId, boolean inOrder, Instant now) {
     var entry = entries.get(nodeId);
-    if (entry == null || entry.state == NodeState.NODE_STATE_DOWN) {
+    if (entry == null || entry.state == NodeState.NODE_STATE_DOWN || entry.restartUntil != null) {
       return;
     }
     if (inOrder && entry.shuttingDown) {
@@ -264,6 +322,10 @@ final class HeartbeatMonitor {
       entry.unknownAt = null;
       become(id, entry, NodeState.NODE_STATE_UNKNOWN, "not heard of since the leader changed");
     }
+    if (entry.probeAt != null && !now.isBefore(entry.probeAt)) {
+      entry.probeAt = now.plus(timing.period());
+      probe.accept(id);
+    }
     var deadline = entry.deadline;
     if (deadline == null || now.isBefore(deadline)) {
       return;
@@ -275,7 +337,10 @@ final class HeartbeatMonitor {
         NodeState.NODE_STATE_DOWN,
         switch (entry.state) {
           case NODE_STATE_READY -> "heartbeat failure";
-          case NODE_STATE_DISCONNECTED -> "the node did not come back";
+          case NODE_STATE_DISCONNECTED ->
+              entry.restartUntil != null && now.isBefore(entry.restartUntil)
+                  ? "the machine fell silent while its daemon restarted"
+                  : "the node did not come back";
           case NODE_STATE_UNKNOWN, NODE_STATE_DOWN, UNRECOGNIZED ->
               "the node did not report to the new leader";
         });
@@ -286,6 +351,8 @@ final class HeartbeatMonitor {
     entry.state = state;
     entry.message = message;
     entry.judged = true;
+    entry.restartUntil = null;
+    entry.probeAt = null;
     writes.mark(nodeId);
   }
 
@@ -297,7 +364,7 @@ final class HeartbeatMonitor {
   /// Queues a check for the node's next deadline. Heartbeats only move the deadline; a check that
   /// comes too early queues the next.
   private void queue(String nodeId, Entry entry) {
-    var at = Times.earlier(entry.unknownAt, entry.deadline);
+    var at = Times.earlier(Times.earlier(entry.unknownAt, entry.probeAt), entry.deadline);
     if (at != null && (entry.queuedAt == null || at.isBefore(entry.queuedAt))) {
       entry.queuedAt = at;
       deadlines.add(new Deadline(at, nodeId));
@@ -333,6 +400,11 @@ final class HeartbeatMonitor {
               .setState(entry.state)
               .setMessage(entry.message)
               .setShuttingDown(entry.shuttingDown && entry.state != NodeState.NODE_STATE_DOWN);
+      if (entry.restartUntil != null && featureLevel >= Feature.FEATURE_PROJECTS_VALUE) {
+        next.setRestartUntil(Times.timestamp(entry.restartUntil));
+      } else {
+        next.clearRestartUntil();
+      }
       if (status.getState() != entry.state || status.getShuttingDown() != next.getShuttingDown()) {
         next.setSince(Times.timestamp(now));
       }

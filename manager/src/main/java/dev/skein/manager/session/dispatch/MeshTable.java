@@ -48,8 +48,9 @@ import org.jspecify.annotations.Nullable;
 /// ingress mode.
 ///
 /// An endpoint is a RUNNING task on a node that is not down. It is draining if the task is
-/// unhealthy or no longer wanted, else ready. The table follows from the replicated state, so a new
-/// leader's equals the old one's. Not thread-safe.
+/// unhealthy or no longer wanted, else ready. A task whose name server is in a restarting daemon is
+/// draining too, unless its service has no other. The table follows from the replicated state, so a
+/// new leader's equals the old one's. Not thread-safe.
 final class MeshTable {
 
   /// Pause after a broadcast, in nanoseconds per endpoint and session: 3 microseconds for three
@@ -97,7 +98,7 @@ final class MeshTable {
       } else if (change.is(Kinds.SERVICE)) {
         dirty.add(change.id());
       } else if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)
-          && !reach(before).equals(reach(after))) {
+          && (!reach(before).equals(reach(after)) || restarts(before) != restarts(after))) {
         for (var there : commit.after().tasksOfNode(change.id())) {
           if (isVisible(there)) {
             dirty.add(there.getServiceId());
@@ -109,7 +110,17 @@ final class MeshTable {
   }
 
   private static boolean isVisible(@Nullable Task task) {
-    return task != null && TaskStates.isRunning(task);
+    return task != null && TaskStates.isRunning(task) && !TaskStates.standsBy(task);
+  }
+
+  private static boolean restarts(@Nullable Node node) {
+    return node != null && NodeStates.isRestarting(node);
+  }
+
+  /// Whether the task has a network namespace, in which the daemon answers for names.
+  private static boolean needsDaemon(Task task) {
+    return task.getAttachmentsCount() > 0
+        || task.getStatus().getPortsList().stream().anyMatch(port -> !port.getTaskAddr().isEmpty());
   }
 
   /// Whether the task's node has given it up and is stopping it.
@@ -149,7 +160,7 @@ final class MeshTable {
     var mesh = MeshService.newBuilder().setServiceId(Routes.API_SERVICE).addRoutes(route);
     mesh.addRoutes(route.setHost(ApiToken.SERVER_NAME));
     for (var manager : ApiPortSettings.managers(state)) {
-      if (!reach(manager).isEmpty()) {
+      if (!reach(manager).isEmpty() && !restarts(manager)) {
         mesh.addEndpointsBuilder()
             .setTaskId(manager.getId())
             .setAddr(reach(manager))
@@ -193,6 +204,7 @@ final class MeshTable {
     if (Defaults.scalesToZero(service.getSpec()) && !service.getStopped()) {
       mesh.setHoldTime(Times.proto(Defaults.AUTOSCALE_HOLD));
     }
+    var impaired = new HashSet<String>();
     for (var task : state.tasksOfService(service.getId())) {
       if (!isVisible(task)) {
         continue;
@@ -207,7 +219,17 @@ final class MeshTable {
                 .setAddr(address)
                 .addAllPorts(published(wanted, told))
                 .setDraining(!TaskStates.wantsToRun(task) || isUnhealthy(task.getStatus())));
+        if (restarts(state.node(task.getNodeId())) && needsDaemon(task)) {
+          impaired.add(task.getId());
+        }
       }
+    }
+    if (!impaired.isEmpty()
+        && mesh.getEndpointsList().stream()
+            .anyMatch(each -> !each.getDraining() && !impaired.contains(each.getTaskId()))) {
+      mesh.getEndpointsBuilderList().stream()
+          .filter(each -> impaired.contains(each.getTaskId()))
+          .forEach(each -> each.setDraining(true));
     }
     return mesh.build();
   }

@@ -119,7 +119,8 @@ final class SessionTable implements FeedOutput {
                 SessionAccepted.newBuilder()
                     .setSessionId(session.id)
                     .setHeartbeatPeriod(Times.proto(period))
-                    .setTakesLeaving(true)));
+                    .setTakesLeaving(true)
+                    .setTakesRestarting(true)));
   }
 
   /// Sends all tasks of the session's node.

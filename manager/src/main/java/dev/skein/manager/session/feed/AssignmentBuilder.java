@@ -43,7 +43,7 @@ public final class AssignmentBuilder {
     if (before == null || !isAssigned(before) || !before.getNodeId().equals(after.getNodeId())) {
       return full(state, after);
     }
-    var desiredMoved = before.getDesiredState() != after.getDesiredState();
+    var desiredMoved = TaskStates.toldDesired(before) != TaskStates.toldDesired(after);
     var orphaned =
         before.getStatus().getState() != after.getStatus().getState()
             && after.getStatus().getState() == TaskState.TASK_STATE_ORPHANED;
@@ -79,6 +79,9 @@ public final class AssignmentBuilder {
   /// service may change its stack, so every update names the replica and the stack.
   public static AssignedTask.Builder brief(ClusterState state, Task task) {
     var assigned = AssignedTask.newBuilder().setTask(task);
+    if (TaskStates.standsBy(task)) {
+      assigned.getTaskBuilder().setDesiredState(TaskStates.toldDesired(task));
+    }
     var service = state.service(task.getServiceId());
     if (service != null) {
       assigned.setStack(Stacks.owner(Kinds.SERVICE, service));

@@ -151,6 +151,7 @@ public final class NetworkMembers {
         .setAdvertiseAddr(node.getStatus().getAddr())
         .setWireguardKey(node.getDescription().getWireguardKey())
         .setHostname(node.getDescription().getHostname())
+        .setRestarting(NodeStates.isRestarting(node))
         .build();
   }
 

@@ -55,6 +55,7 @@ public final class DispatchWorld {
   final Map<String, String> warnings = new HashMap<>();
   final Map<Long, Status> ended = new HashMap<>();
   final List<ChangeSet> proposals = new ArrayList<>();
+  final List<String> livingHosts = new ArrayList<>();
   boolean quorum = true;
   // What the log refuses beyond its own limits.
   Predicate<Change> tooLarge = change -> false;
@@ -280,6 +281,11 @@ public final class DispatchWorld {
         }
         case DispatchEffect.Measured(var nodeId, var stats) -> measured.put(nodeId, stats);
         case DispatchEffect.Wanted(var services) -> wanted.addAll(services);
+        case DispatchEffect.ProbeHost(var nodeId, var _) -> {
+          if (livingHosts.contains(nodeId)) {
+            core.hostAnswered(nodeId, now);
+          }
+        }
         case DispatchEffect.Warn(var nodeId, var message) -> warnings.put(nodeId, message);
         case DispatchEffect.Propose(var number, var set) -> {
           proposals.add(set);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.host.file.DiskSpace;
 import dev.skein.proto.v1.FillingDisk;
+import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.IntToDoubleFunction;
 import org.junit.jupiter.api.Test;
@@ -12,7 +13,8 @@ class DiskTrendTest {
   private static final long SIZE = 100L << 30;
 
   /// The warnings by hour, for a disk whose usage in percent follows a curve.
-  private static TreeMap<Integer, FillingDisk> warnings(int days, IntToDoubleFunction percent) {
+  private static NavigableMap<Integer, FillingDisk> warnings(
+      int days, IntToDoubleFunction percent) {
     var trend = new DiskTrend();
     var warnings = new TreeMap<Integer, FillingDisk>();
     for (var hour = 0; hour < days * 24; hour++) {

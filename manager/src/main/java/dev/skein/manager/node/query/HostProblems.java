@@ -59,7 +59,8 @@ public final class HostProblems {
   }
 
   private static Problem disks(String node, List<FillingDisk> disks) {
-    var worst = disks.stream().max(Comparator.comparing(FillingDisk::getUsedPercent)).orElseThrow();
+    var worst =
+        disks.stream().max(Comparator.comparingInt(FillingDisk::getUsedPercent)).orElseThrow();
     var cause = disks.stream().map(disk -> text(node, disk)).collect(Collectors.joining(" "));
     var repair =
         ("On %s, \"du -x %s -d2 %s | sort -h | tail\" shows what uses it. Run \"skein image prune"

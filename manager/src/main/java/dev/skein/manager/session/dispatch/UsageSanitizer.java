@@ -19,6 +19,7 @@ record UsageSanitizer(ReportSanitizer intake) {
   private static final int ROUTES_MAX = 256;
   private static final int FAILURES_MAX = 4;
   private static final int CAUSE_CHARS = 64;
+
   /// The bytes and the inodes of three file systems.
   private static final int DISKS_MAX = 6;
 

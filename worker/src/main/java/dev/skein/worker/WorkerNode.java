@@ -385,7 +385,8 @@ public final class WorkerNode implements AutoCloseable {
         // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
         noteUnserved();
         var sample = sampler.sample(tasks(), this::usage, mesh.stats(), mesh.httpStats());
-        var report = sample.toBuilder().setLogForwardingError(forwarder.error()).setOutlook(outlook).build();
+        var report =
+            sample.toBuilder().setLogForwardingError(forwarder.error()).setOutlook(outlook).build();
         tell(present -> present.measured(report));
       }
     }

@@ -4,11 +4,13 @@ import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.member.query.QuorumProblems;
+import dev.skein.manager.node.query.HostProblems;
 import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.route.query.RouteProblems;
+import dev.skein.manager.service.query.MemoryKills;
 import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.manager.stack.query.StackProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
@@ -31,10 +33,12 @@ public final class ProblemFinder {
   private static final List<Function<Observation, List<Problem>>> FINDERS =
       List.of(
           NodeProblems::of,
+          HostProblems::of,
           QuorumProblems::of,
           UpgradeProblems::of,
           ServiceProblems::of,
           RouteProblems::of,
+          MemoryKills::of,
           StackProblems::of,
           ClusterBackupProblems::of,
           VolumeProblems::of,

@@ -7,6 +7,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_RUNTIME_DOWN;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.model.ClockSkew;
 import dev.skein.model.Defaults;
@@ -51,6 +52,13 @@ public final class HostProblems {
         problems.add(disks(NodeNames.of(node), outlook.getDisksList()));
       }
       containerd(seen.state(), node, outlook).ifPresent(problems::add);
+      if (NodeStates.isRestarting(node)) {
+        // It reports nothing now, which is no recovery.
+        ProblemRecords.reported(seen.state()).stream()
+            .filter(
+                each -> each.getKind().equals("node") && each.getName().equals(NodeNames.of(node)))
+            .forEach(problems::add);
+      }
     }
     var timed = nodes.stream().filter(node -> outlooks.apply(node).hasClockAheadMillis()).toList();
     problems.addAll(

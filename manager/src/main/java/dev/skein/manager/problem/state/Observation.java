@@ -1,6 +1,7 @@
 package dev.skein.manager.problem.state;
 
 import dev.skein.manager.route.state.RouteAnswers;
+import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.state.ClusterState;
@@ -31,9 +32,10 @@ public record Observation(
     return peers(node).anyMatch(PeerStatus::leader);
   }
 
-  /// Whether the node is a manager that does not answer the leader.
+  /// Whether the node is a manager that does not answer the leader, and has announced no restart.
   public boolean isUnreachable(Node node) {
-    return peers(node).anyMatch(peer -> Boolean.FALSE.equals(peer.reachable()));
+    return !NodeStates.isRestarting(node)
+        && peers(node).anyMatch(peer -> Boolean.FALSE.equals(peer.reachable()));
   }
 
   private Stream<PeerStatus> peers(Node node) {

@@ -5,6 +5,7 @@ import { connect, type Link } from "./api/connection";
 import { Caller, useLink, useRights, useWatch } from "./api/hooks";
 import { logOut } from "./api/session";
 import { href, usePlace } from "./router";
+import { Alerts } from "./screens/Alerts";
 import { Audit } from "./screens/Audit";
 import { Capacity } from "./screens/Capacity";
 import { Exercises } from "./screens/Exercises";
@@ -130,6 +131,7 @@ function Navigation({ section }: { section: string }): VNode {
   const lab = useWatch("/skein/v1/lab", {}, { everySeconds: 600, when: isAdmin });
   const entries: [string, IconName, boolean][] = [
     ["", "overview", true],
+    ["alerts", "alert", true],
     ["stacks", "stack", true],
     ["services", "service", true],
     ["routes", "route", true],
@@ -159,6 +161,8 @@ function Screen({ section, name }: { section: string; name?: string }): VNode {
   switch (section) {
     case "":
       return <Overview />;
+    case "alerts":
+      return <Alerts />;
     case "stacks":
       return name ? <Stack name={name} /> : <Stacks />;
     case "services":

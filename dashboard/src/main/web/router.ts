@@ -57,6 +57,7 @@ export const useParam = (name: string): string => usePlace().query.get(name) ?? 
 
 /** The screen of an object that a problem, a rollout or an event names; undefined if it has none. */
 export function hrefOf(kind: string, name: string): string | undefined {
-  if (kind === "route") return href(["routes"]);
+  if (kind === "route" || kind === "volume") return href([`${kind}s`]);
+  if (kind === "channel") return href(["alerts"]);
   return ["service", "stack", "node"].includes(kind) ? href([`${kind}s`, name]) : undefined;
 }

@@ -1,13 +1,18 @@
 // The page as its users meet it, on the local cluster of ChaosStoryTest. The story leaves m1 dead.
-// Arguments: an image of busybox, and a folder for the screenshots of a failure.
+// Arguments: an image of busybox, the address at which the nodes reach this machine, and a folder for the screenshots of a failure.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text as bodyOf } from "node:stream/consumers";
 import type { Locator, Page } from "playwright-core";
 import { launch, newTab, PATIENCE_MS, shows, skein } from "./browser";
 import { Watcher } from "./checks";
 
 const MARKUP = "<img class=markup src=x onerror=alert(1)>";
 const WEB = "/services/shop_web";
-const [image = "", evidence = ""] = process.argv.slice(2);
+const [image = "", host = "", evidence = ""] = process.argv.slice(2);
 
 const button = (within: Page | Locator, name: string): Locator => within.getByRole("button", { name, exact: true });
 
@@ -36,6 +41,7 @@ async function fillCluster(): Promise<void> {
   Object.assign(process.env, { IMAGE: image, MARKUP });
   await skein("stack", "deploy", "--detach", "--compose-file", "src/test/browser/story.yaml", "shop");
   await skein("service", "create", "--detach", "--name", "broken", "--restart-condition", "none", image, MARKUP);
+  await skein("stack", "deploy", "--detach", "--compose-file", "src/test/browser/crashing.yaml", "mill");
   await skein("node", "update", "--label-add", `note=node ${MARKUP}`, "w1");
   await skein("user", "create", "--role", "viewer", "vera");
 }
@@ -135,12 +141,56 @@ async function usesTheTerminal(tab: Watcher): Promise<void> {
 
 async function showsMarkupAsText(tab: Watcher): Promise<void> {
   await visit(tab, `${WEB}?tab=settings`, `label ${MARKUP}`);
+  await shows(tab.page, /^\/data: source shop_data, .*labels com\.docker\.stack\.namespace=shop/);
   await visit(tab, "/nodes/w1?tab=settings", `node ${MARKUP}`);
   await visit(tab, "/services/broken", MARKUP);
   // No service can have such a name, but a link can.
   await assert.rejects(skein("service", "create", "--detach", "--name", MARKUP, image), /name/);
   await visit(tab, `/services/${encodeURIComponent(MARKUP)}`, "It may have been removed");
   assert.equal(await tab.page.getByRole("heading", { level: 1 }).innerText(), MARKUP);
+}
+
+async function readsACauseOnce(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  await visit(tab, "/stacks/mill", "The last lines of mill_wheel.1");
+  await shows(page, `jammed ${MARKUP}`);
+  await page.getByRole("table").getByRole("link", { name: "mill_wheel" }).waitFor();
+  assert.equal((await page.locator("main").innerText()).match(/exit \(37\)/g)?.length, 1);
+  assert.equal(await button(page, "Roll back").count(), 0);
+}
+
+async function addsAChannelAndMutes(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  const dialog = page.getByRole("dialog");
+  const bodies: string[] = [];
+  const receiver = createServer(async (request, response) => {
+    bodies.push(await bodyOf(request));
+    response.end();
+  });
+  await once(receiver.listen(0, host).unref(), "listening");
+  const confirm = async (label: string, subject = ""): Promise<void> => {
+    await button(page, `${label} ${subject}`.trim()).click();
+    await button(dialog, label).click();
+  };
+  await visit(tab, "/alerts", "Nobody is told");
+  await button(page, "Add a channel").click();
+  await dialog.getByLabel("Name").fill("chat");
+  await dialog.getByLabel("Address").fill(`http://${host}:${(receiver.address() as AddressInfo).port}/s3cret`);
+  await button(dialog, "Add a channel").click();
+  await confirm("Test", "chat");
+  await shows(page, "The receiver has taken the message");
+  assert(bodies.some((body) => JSON.parse(body).Test));
+  await button(dialog, "Close").click();
+  await confirm("Mute", "replicas-failing/mill_wheel");
+  await shows(page, "muted until");
+  await dialog.waitFor({ state: "detached" });
+  await tab.check();
+  assert.doesNotMatch(await page.content(), /s3cret/);
+  await confirm("Unmute", "replicas-failing/mill_wheel");
+  await button(page, "Mute replicas-failing/mill_wheel").waitFor();
+  await confirm("Remove", "chat");
+  await shows(page, "Nobody is told");
+  receiver.close().closeAllConnections();
 }
 
 async function visitsTheOtherScreens(tab: Watcher): Promise<void> {
@@ -211,13 +261,12 @@ async function refusesAViewer(): Promise<void> {
   await page.close();
 }
 
-/** On a busy machine, another manager may win the election that a hand-over begins. */
-async function awaitLeader(name: string): Promise<void> {
+/** Repeats a command that an election may thwart. */
+async function insist(...words: string[]): Promise<string> {
   const deadline = performance.now() + PATIENCE_MS;
   for (;;) {
     try {
-      await skein("node", "lead", name);
-      return;
+      return await skein(...words);
     } catch (failure) {
       if (performance.now() > deadline) throw failure;
     }
@@ -226,7 +275,8 @@ async function awaitLeader(name: string): Promise<void> {
 
 async function outlivesTheLeader(tab: Watcher): Promise<void> {
   const { page } = tab;
-  await awaitLeader("m1");
+  // On a busy machine, another manager may win the election that a hand-over begins.
+  await insist("node", "lead", "m1");
   await page.getByLabel("Screens").getByRole("link", { name: "Overview" }).click();
   await shows(page, "m1 leads");
   // The notice may last only a moment.
@@ -243,6 +293,18 @@ async function outlivesTheLeader(tab: Watcher): Promise<void> {
   assert((await seen.jsonValue()).wasStale, "the page did not say that its data was stale");
   await shows(page, /Managers reachable\s*2 of 3/);
   await tab.check();
+}
+
+/** The link is made without a leader, so its session must be traded when the leader returns. */
+async function outlivesTheQuorum(): Promise<void> {
+  await skein("dev", "kill", "m3");
+  const tab = await open(await insist("dashboard"));
+  await shows(tab.page, "This data may be outdated");
+  await shows(tab.page, "shop_web");
+  await shows(tab.page, "--force-new-cluster");
+  await tab.check();
+  await skein("dev", "start", "m3");
+  await shows(tab.page, /m[23] leads/);
 }
 
 /** The times show what a step costs, and the last line where a failure came from. */
@@ -266,10 +328,13 @@ try {
     readsAndSearchesTheLog,
     usesTheTerminal,
     showsMarkupAsText,
+    readsACauseOnce,
+    addsAChannelAndMutes,
     visitsTheOtherScreens,
     removesOnlyAfterTheNameIsTyped,
     refusesAViewer,
     outlivesTheLeader,
+    outlivesTheQuorum,
   ];
   for (const each of steps) await step(each.name, () => each(tab));
 } catch (failure) {

@@ -11,6 +11,7 @@ import { Events, Progress, Stated } from "../ui/Lists";
 import { Card, Command, Empty, Loaded, Page } from "../ui/Page";
 import { WhatIsWrong } from "../ui/Problems";
 import { Bar, Counts, Meter, Status } from "../ui/Status";
+import { NoChannelHint } from "./Channels";
 
 type Summary = Schema["Overview"];
 
@@ -37,6 +38,7 @@ function Cluster({ summary }: { summary: Summary }): VNode {
         problems={summary.Problems}
         aside={<More shown={summary.Problems.length} total={summary.ProblemCount} to="alerts" />}
       />
+      {summary.ServiceTally?.Total !== 0 && <NoChannelHint isLinked />}
       {summary.RolloutCount > 0 && (
         <Card title="Running deployments" aside={<More shown={summary.Rollouts.length} total={summary.RolloutCount} />}>
           {summary.Rollouts.map((rollout) => (

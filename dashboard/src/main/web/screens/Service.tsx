@@ -3,11 +3,14 @@ import { useRights, useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { href } from "../router";
 import { command, count } from "../text/format";
+import { prose } from "../text/prose";
 import { Charts } from "../ui/Charts";
 import { Icon } from "../ui/Icon";
-import { Differences, Events, Facts, Progress } from "../ui/Lists";
+import { Differences, Events, Facts, Progress, Stated } from "../ui/Lists";
 import { Card, Empty, Loaded, Page, Tabs } from "../ui/Page";
+import { WhatIsWrong } from "../ui/Problems";
 import { Status } from "../ui/Status";
+import { lastLinesOf } from "./LastLines";
 import { Logs } from "./Logs";
 import { RouteTable } from "./Routes";
 import { ServiceActions } from "./ServiceActions";
@@ -54,12 +57,14 @@ function Details({
   manages: boolean;
 }): VNode {
   const { Rollout, Changes } = view;
+  const problems = view.Explanation?.Problems ?? [];
   return (
     <Tabs
       hidden={manages ? [] : ["logs", "terminal", "console", "screen"]}
       tabs={{
         overview: () => (
-          <>
+          <Stated.Provider value={problems}>
+            <WhatIsWrong problems={problems} below={manages ? lastLinesOf : undefined} />
             {Rollout && isNews(Rollout) && (
               <Card title="Rollout">
                 <Progress rollout={Rollout} />
@@ -70,7 +75,7 @@ function Details({
             {service.Machine && <Facts title="Virtual machine" facts={view.Hardware} />}
             <Charts of={{ service: service.ID }} />
             <Events events={view.Events} limit={10} />
-          </>
+          </Stated.Provider>
         ),
         logs: () => <Logs services={[service.ID]} words={["service", "logs"]} name={service.Name} />,
         ...(service.Machine
@@ -107,23 +112,26 @@ function Explanation(props: {
   explanation: Schema["ExplainServiceResponse"];
   service: Schema["ServiceRow"];
 }): VNode | null {
-  const { AsDesired, Sentences = [], Slots = [], SlotsOmitted = 0 } = props.explanation;
+  const { AsDesired, Sentences = [], Slots = [], SlotsOmitted = 0, Problems = [] } = props.explanation;
   const { Condition, Name } = props.service;
   if (AsDesired && Condition !== "degraded" && Condition !== "failing") return null;
   const shown = Slots.slice(0, 5);
   const refusals = Slots.flatMap(({ Refusals = [] }) => Refusals);
+  // The problems tell the cause. Only the nodes' reasons for refusing a task add to it.
+  const isStated = Problems.length > 0 && Condition !== "changing";
+  if (isStated && refusals.length === 0) return null;
   const more = Slots.length - shown.length + SlotsOmitted;
   return (
-    <Card title="What is going on" aside={<code class="faint">{command("service", "explain", Name)}</code>}>
+    <Card title={isStated ? "Why no node takes it" : "What is going on"} aside={<code class="faint">{command("service", "explain", Name)}</code>}>
       <ul class="rows">
         <li>
           <Icon name={Condition} />
           <div>
-            {Sentences.map((text) => (
-              <div key={text}>{text}</div>
+            {!isStated && Sentences.map((text) => (
+              <div key={text}>{prose(text)}</div>
             ))}
-            {shown.map(({ Slot, Sentence }) => (
-              <p key={Slot}>{Sentence}</p>
+            {!isStated && shown.map(({ Slot, Sentence = "" }) => (
+              <p key={Slot}>{prose(Sentence)}</p>
             ))}
             {refusals.length > 0 && (
               <p>
@@ -134,7 +142,7 @@ function Explanation(props: {
                 {refusals.length > 5 && "; …"}
               </p>
             )}
-            {more > 0 && <p>The command shows {count(more, "more slot")}.</p>}
+            {!isStated && more > 0 && <p>The command shows {count(more, "more slot")}.</p>}
           </div>
         </li>
       </ul>

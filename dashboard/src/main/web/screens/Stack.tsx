@@ -5,12 +5,15 @@ import { type Live, useRights, useWatch } from "../api/hooks";
 import type { Condition, Schema } from "../api/types";
 import { here, href, useParam } from "../router";
 import { capital, command, count, sentence } from "../text/format";
+import { prose } from "../text/prose";
 import { Action, Form, Warnings } from "../ui/Action";
 import { Charts } from "../ui/Charts";
-import { Events, StackChanges } from "../ui/Lists";
+import { Events, StackChanges, Stated, useUnstated } from "../ui/Lists";
 import { Card, Empty, Loaded, Notice, Page, Tabs } from "../ui/Page";
+import { WhatIsWrong } from "../ui/Problems";
 import { Age, Status } from "../ui/Status";
 import { Named, Table } from "../ui/Table";
+import { lastLinesOf } from "./LastLines";
 import { Logs, STREAMS_MAX } from "./Logs";
 import { RouteTable } from "./Routes";
 import { ServiceList } from "./Services";
@@ -44,7 +47,7 @@ export function Stack({ name }: { name: string }): VNode {
         row &&
         manages && (
           <>
-            <Action label="Roll back" isOffered={row.Revision > 1}>
+            <Action label="Roll back" isOffered={Boolean(live.data?.RollbackRevision)}>
               <Rollback stack={name} />
             </Action>
             <Action label="Remove" kind="danger">
@@ -60,12 +63,13 @@ export function Stack({ name }: { name: string }): VNode {
             hidden={manages ? [] : ["logs"]}
             tabs={{
               overview: () => (
-                <>
+                <Stated.Provider value={view.Problems}>
+                  <WhatIsWrong problems={view.Problems} below={manages ? lastLinesOf : undefined} />
                   {view.Status && <Deployment status={view.Status} />}
                   <ServiceList stack={name} />
                   <Charts of={{ stack: name }} />
                   <Events events={view.Events} limit={10} />
-                </>
+                </Stated.Provider>
               ),
               tasks: () => <Tasks of={{ stack: name }} />,
               logs: () => <StackLogs stack={name} />,
@@ -81,15 +85,16 @@ export function Stack({ name }: { name: string }): VNode {
 
 function Deployment({ status }: { status: Schema["StackStatus"] }): VNode | null {
   const { State, Revision, Message, Services = [] } = status;
+  const unstated = useUnstated();
   if (State !== "deploying" && State !== "failed") return null;
   return (
     <Card title={`Deployment of revision ${Revision}`} aside={<Status condition={CONDITIONS[State]} text={State} />}>
-      {Message && <Notice condition={CONDITIONS[State]}>{sentence(Message)}</Notice>}
+      {unstated(Message) && <Notice condition={CONDITIONS[State]}>{sentence(unstated(Message))}</Notice>}
       <Table
         rows={Services}
         keyOf={(row) => row.Name ?? ""}
         columns={[
-          { title: "Service", cell: ({ Name = "", Message }) => <Named name={Name} below={Message} /> },
+          { title: "Service", cell: ({ Name = "", Message }) => <Named name={Name} below={unstated(Message)} /> },
           { title: "Step", cell: ({ State = "waiting" }) => <Status condition={CONDITIONS[State]} text={State} /> },
           { title: "Tasks", style: "number", cell: (row) => `${row.AchievedTasks ?? 0}/${row.WantedTasks ?? 0}` },
         ]}
@@ -148,7 +153,7 @@ function Revisions(props: { stack: string; revisions: Schema["RevisionSummary"][
                   <Age time={CreatedAt} />
                   {User && `, by ${User}`}
                 </span>
-                <p>{capital(Message)}</p>
+                <p>{capital(prose(Message))}</p>
               </div>
               <Status condition={CONDITIONS[State]} text={State} />
             </li>

@@ -120,10 +120,14 @@ async function readsAndSearchesTheLog(tab: Watcher): Promise<void> {
   await visit(tab, `${WEB}?tab=logs`, `log ${MARKUP}`);
   await skein("exec", "shop_web.2", "sh", "-c", "echo a late needle >/proc/1/fd/1");
   await log.getByText("a late needle").waitFor();
-  await page.getByLabel("Search the log").fill("NEEDLE");
+  await page.getByLabel("Pattern").fill("NEEDLE");
+  await page.getByLabel("Since").fill("2020-01-02T03:04");
+  await button(page, "Search").click();
   await log.locator("mark").waitFor();
   assert.match(await log.innerText(), /^[^a-z]+shop_web\.2\s+a late needle\s*$/);
-  assert.match(page.url(), /search=NEEDLE/);
+  assert.match(page.url(), /search=NEEDLE&since=\d+/);
+  const [file] = await Promise.all([page.waitForEvent("download"), button(page, "Download").click()]);
+  assert.match(await readFile(await file.path(), "utf8"), /^\S+Z shop_web\.2\S* a late needle\n$/);
   await tab.check();
 }
 

@@ -1,15 +1,15 @@
-// The live log of one or several services.
+// The log of a service or a stack, with the tasks that are gone.
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Failure, stream } from "../api/calls";
 import { LOST } from "../api/connection";
 import { isPassing, useLink } from "../api/hooks";
-import { useParam } from "../router";
 import { clock, command, count, date, number } from "../text/format";
-import { type LogLine, logReader } from "../text/logLines";
+import { LOG_FORMAT, type LogLine, logReader } from "../text/logLines";
 import { Warnings } from "../ui/Action";
 import { Refusal } from "../ui/Page";
-import { Choices, Search, useChoice } from "../ui/Table";
+import { Choices, useChoice } from "../ui/Table";
+import { Download, SearchForm, type Selection, useSelection } from "./LogSearch";
 
 export const STREAMS_MAX = 16;
 const KEPT_MAX = 20_000;
@@ -17,39 +17,62 @@ const SHOWN_MAX = 1000;
 const NOTICES_MAX = 3;
 const PAINT_MS = 100;
 const RETRY_MS = 2000;
+const NOT_IMPLEMENTED = 501;
 const TAILS = ["200 lines", "2000 lines", "20000 lines"];
 
 interface Log {
   lines: (LogLine & { id: number })[];
   notices: string[];
   failure?: Failure;
+  isComplete?: boolean;
 }
 
-export function Logs({ services, words, name }: { services: string[]; words: string[]; name: string }): VNode {
+interface LogsProps {
+  kind: "service" | "stack";
+  name: string;
+  /** The ids of the services whose present tasks are read if the leader is too old to search. */
+  services: string[];
+}
+
+export function Logs({ kind, name, services }: LogsProps): VNode {
   const tail = Number.parseInt(useChoice("tail", TAILS), 10);
-  const live = useLog(services, tail);
-  const search = useParam("search").toLowerCase();
+  const selection = useSelection(kind === "stack" ? { stack: name } : { sources: name });
+  const { grep, since, until } = selection;
+  const live = useLog(selection, services, tail);
   // While the user reads further up, the lines stand still.
   const [held, setHeld] = useState<Log["lines"]>();
   const lines = held ?? live.lines;
-  const matches = search ? lines.filter(({ task, text }) => `${task} ${text}`.toLowerCase().includes(search)) : lines;
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     if (!held) box.current?.scrollTo(0, box.current.scrollHeight);
   });
-  useEffect(() => setHeld(undefined), [search, tail]);
+  useEffect(() => setHeld(undefined), [grep, since, until, tail]);
   const onScroll = ({
     currentTarget: { scrollHeight, scrollTop, clientHeight },
   }: {
     currentTarget: HTMLElement;
   }): void => setHeld(scrollHeight - scrollTop - clientHeight > 40 ? lines : undefined);
-  if (live.failure && !isRetried(live.failure)) return <Refusal failure={live.failure} />;
+  const words = [
+    ...(grep ? ["-i", "--grep", grep] : []),
+    ...(since ? ["--since", since] : []),
+    ...(until ? ["--until", until] : ["--follow"]),
+  ];
+  const form = <SearchForm selection={selection} />;
+  if (live.failure && !isRetried(live.failure)) {
+    return (
+      <>
+        {form}
+        <Refusal failure={live.failure} />
+      </>
+    );
+  }
   return (
     <>
+      {form}
       <div class="tools">
-        <Search label="Search the log" />
         <Choices name="tail" label="Earlier lines of each task" choices={TAILS} />
-        {held && (
+        <Download selection={selection} name={name} />
+        {held && !until && (
           <button type="button" onClick={() => setHeld(undefined)}>
             Paused: follow again
           </button>
@@ -59,29 +82,27 @@ export function Logs({ services, words, name }: { services: string[]; words: str
       <div class="card">
         {/* biome-ignore lint/a11y/noNoninteractiveTabindex: The keyboard must be able to scroll it. */}
         <div class="log" role="log" aria-label="Log" aria-live="off" tabIndex={0} ref={box} onScroll={onScroll}>
-          {matches.length === 0 && (
+          {lines.length === 0 && (
             <p class="empty">
-              {lines.length > 0
-                ? "No line matches. Load more lines, or change the search."
-                : "No lines yet. New lines appear as they are written."}
+              {until && !live.isComplete ? "Searching…" : isNarrowed(selection) ? "No line matches." : "No lines yet."}
+              {!until && " New lines appear as they are written."}
             </p>
           )}
-          {matches.slice(-SHOWN_MAX).map(({ id, time, task, isStderr, text }) => (
+          {lines.slice(-SHOWN_MAX).map(({ id, time, task, isStderr, text }) => (
             <div key={id}>
-              <time title={date(time)}>{clock(time)}</time>
+              <time title={date(time)}>{date(time) !== date(Date.now()) && `${date(time)} `}{clock(time)}</time>
               <span class="task">{task.replace(/\.\w{20,}$/, "")}</span>
               <span class="stream">{isStderr && "err"}</span>
-              <span>{marked(text, search)}</span>
+              <span>{marked(text, grep.toLowerCase())}</span>
             </div>
           ))}
         </div>
         <div class="pages">
           <span>
-            {search && `${number(matches.length)} of `}
             {count(lines.length, "line")}
-            {matches.length > SHOWN_MAX && `; the last ${number(SHOWN_MAX)} are shown`}
+            {lines.length > SHOWN_MAX && `; the last ${number(SHOWN_MAX)} are shown`}
           </span>
-          <code>{command(...words, "--follow", "--tail", tail, name)}</code>
+          <code>{command(kind, "logs", "--all", ...words, "--tail", tail, name)}</code>
         </div>
       </div>
     </>
@@ -90,6 +111,9 @@ export function Logs({ services, words, name }: { services: string[]; words: str
 
 const isRetried = (failure: Failure): boolean => failure.status === LOST || isPassing(failure);
 
+const isNarrowed = ({ grep, since, until }: Selection): boolean => Boolean(grep || since || until);
+
+/** Marks only the pattern's own text, because a browser may take for ever to match a regular expression. */
 function marked(text: string, search: string): ComponentChildren {
   const at = search ? text.toLowerCase().indexOf(search) : -1;
   if (at < 0) return text;
@@ -103,9 +127,11 @@ function marked(text: string, search: string): ComponentChildren {
 }
 
 /** After an interruption, the streams begin anew and replace the lines. */
-function useLog(services: string[], tail: number): Log {
+function useLog(selection: Selection, services: string[], tail: number): Log {
   const [log, setLog] = useState<Log>({ lines: [], notices: [] });
   const [attempt, setAttempt] = useState(0);
+  const key = JSON.stringify([selection, tail]);
+  useEffect(() => setLog({ lines: [], notices: [] }), [key]);
   const isConnected = useLink().state === "open";
   useEffect(() => {
     if (!isConnected) return;
@@ -135,25 +161,30 @@ function useLog(services: string[], tail: number): Log {
     };
     const end = (failure?: Failure): void => {
       if (failure) setLog((before) => ({ ...before, failure }));
-      if (failure === undefined || isRetried(failure)) retrier ??= setTimeout(() => setAttempt(attempt + 1), RETRY_MS);
+      if (failure === undefined && selection.until) {
+        next.isComplete = true;
+        paint();
+      } else if (failure === undefined || isRetried(failure)) {
+        retrier ??= setTimeout(() => setAttempt(attempt + 1), RETRY_MS);
+      }
     };
-    const flags = {
-      follow: true,
-      stdout: true,
-      stderr: true,
-      timestamps: true,
-      details: true,
-      names: true,
-      notices: true,
+    const flags = { tail, follow: !selection.until, ...LOG_FORMAT };
+    const readPresent = (): void => {
+      notice(`The leader is too old to search. These are the present tasks of at most ${STREAMS_MAX} services.`);
+      for (const id of services) {
+        streams.push(stream("get", "/services/{id}/logs", { id, ...flags }, { data: logReader({ line, notice }), end }));
+      }
     };
-    const streams = services.map((id) =>
-      stream("get", "/services/{id}/logs", { id, tail, ...flags }, { data: logReader({ line, notice }), end }),
-    );
+    const endSearch = (failure?: Failure): void =>
+      failure?.status === NOT_IMPLEMENTED && !isNarrowed(selection) ? readPresent() : end(failure);
+    const streams = [
+      stream("get", "/skein/v1/logs", { ...selection, ...flags }, { data: logReader({ line, notice }), end: endSearch }),
+    ];
     return () => {
       clearTimeout(painter);
       clearTimeout(retrier);
       for (const each of streams) each.cancel();
     };
-  }, [services.join(), tail, isConnected, attempt]);
+  }, [services.join(), key, isConnected, attempt]);
   return log;
 }

@@ -77,7 +77,7 @@ function Details({
             <Events events={view.Events} limit={10} />
           </Stated.Provider>
         ),
-        logs: () => <Logs services={[service.ID]} words={["service", "logs"]} name={service.Name} />,
+        logs: () => <Logs services={[service.ID]} kind="service" name={service.Name} />,
         ...(service.Machine
           ? {
               console: () => <Terminal service={service} kind="console" />,

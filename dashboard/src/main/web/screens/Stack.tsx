@@ -6,7 +6,7 @@ import type { Condition, Schema } from "../api/types";
 import { here, href, useParam } from "../router";
 import { capital, command, count, sentence } from "../text/format";
 import { prose } from "../text/prose";
-import { Action, Form, Warnings } from "../ui/Action";
+import { Action, Form } from "../ui/Action";
 import { Charts } from "../ui/Charts";
 import { Events, StackChanges, Stated, useUnstated } from "../ui/Lists";
 import { Card, Empty, Loaded, Notice, Page, Tabs } from "../ui/Page";
@@ -107,18 +107,7 @@ function StackLogs({ stack }: { stack: string }): VNode {
   const live = useWatch("/skein/v1/views/services", { stack, sort: "name", limit: STREAMS_MAX });
   return (
     <Loaded live={live} isPart>
-      {({ Rows, Total }) => (
-        <>
-          <Warnings
-            texts={
-              Total > Rows.length
-                ? [`Only the first ${Rows.length} services are shown. Each service has its own log.`]
-                : []
-            }
-          />
-          <Logs services={Rows.map(({ ID }) => ID)} words={["stack", "logs"]} name={stack} />
-        </>
-      )}
+      {({ Rows }) => <Logs kind="stack" name={stack} services={Rows.map(({ ID }) => ID)} />}
     </Loaded>
   );
 }

@@ -25,7 +25,7 @@ export function readable(text: string): string {
     .replace(INVISIBLE, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-export function logReader(on: { line(line: LogLine): void; notice(text: string): void }): (bytes: Uint8Array) => void {
+export function logReader(on: { line(line: LogLine): void; notice(text: string): void }, charsMax = LINE_CHARS_MAX): (bytes: Uint8Array) => void {
   const decoder = new TextDecoder();
   // A long line comes in several frames, of which only the first has a prefix.
   let begun: LogLine | undefined;
@@ -42,9 +42,9 @@ export function logReader(on: { line(line: LogLine): void; notice(text: string):
     }
     const ends = text.endsWith("\n");
     length += text.length - Number(ends);
-    begun.text = (begun.text + (ends ? text.slice(0, -1) : text)).slice(0, LINE_CHARS_MAX);
+    begun.text = (begun.text + (ends ? text.slice(0, -1) : text)).slice(0, charsMax);
     if (!ends) return;
-    const cut = length > LINE_CHARS_MAX ? ` … (${length - LINE_CHARS_MAX} more characters)` : "";
+    const cut = length > charsMax ? ` … (${length - charsMax} more characters)` : "";
     on.line({ ...begun, text: readable(begun.text) + cut });
     begun = undefined;
   });

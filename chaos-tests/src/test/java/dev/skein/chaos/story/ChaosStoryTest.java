@@ -274,7 +274,9 @@ class ChaosStoryTest {
     // The laptop does not reach npm's registry.
     Command.run(List.of(dashboard.resolve("install").toString()), Map.of()).ok();
     var screenshots = Path.of("target", "failed", "browser").toAbsolutePath().toString();
-    var story = laptop.asUser(dashboard.resolve("drive"), "story", Laptop.IMAGE, Laptop.ADDRESS, screenshots);
+    var story =
+        laptop.asUser(
+            dashboard.resolve("drive"), "story", Laptop.IMAGE, Laptop.ADDRESS, screenshots);
     System.out.println(story.ok().text());
   }
 

@@ -19,8 +19,8 @@ export function NoChannelHint({ isLinked }: { isLinked?: boolean }): VNode | nul
   const { data } = useWatch("/skein/v1/alerts/channels", {}, { when: useRights().isAdmin });
   return data?.every(({ Spec }) => Spec?.Format === "heartbeat") ? (
     <Notice condition="idle">
-      Nobody is told when something goes wrong. {isLinked ? <a href={href(["alerts"])}>Add a channel</a> : "Add a channel"}{" "}
-      for mail, a chat or a phone.
+      Nobody is told when something goes wrong.{" "}
+      {isLinked ? <a href={href(["alerts"])}>Add a channel</a> : "Add a channel"} for mail, a chat or a phone.
     </Notice>
   ) : null;
 }
@@ -39,7 +39,9 @@ export function Channels(): VNode {
       <Loaded live={live} isPart>
         {(channels) =>
           channels.length === 0 ? (
-            <Empty>A channel gets a message when a problem has lasted for a while, and another when it has ended.</Empty>
+            <Empty>
+              A channel gets a message when a problem has lasted for a while, and another when it has ended.
+            </Empty>
           ) : (
             <Table
               rows={channels}

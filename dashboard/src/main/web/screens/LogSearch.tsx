@@ -25,7 +25,8 @@ export function useSelection(of: { sources?: string; stack?: string }): Selectio
   return { ...of, grep, ignoreCase: grep !== "", since: seconds(since), until: seconds(until) };
 }
 
-const localTime = (seconds: string): string => seconds && `${date(1000 * Number(seconds))}T${clock(1000 * Number(seconds))}`;
+const localTime = (seconds: string): string =>
+  seconds && `${date(1000 * Number(seconds))}T${clock(1000 * Number(seconds))}`;
 
 export function SearchForm({ selection: { grep, since, until } }: { selection: Selection }): VNode {
   const submit = (event: Event): void => {
@@ -38,7 +39,14 @@ export function SearchForm({ selection: { grep, since, until } }: { selection: S
     <form key={`${since} ${until}`} class="tools log-search" onSubmit={submit}>
       <label class="field">
         Pattern
-        <input type="search" name="search" defaultValue={grep} maxLength={1000} placeholder="error|panic" spellcheck={false} />
+        <input
+          type="search"
+          name="search"
+          defaultValue={grep}
+          maxLength={1000}
+          placeholder="error|panic"
+          spellcheck={false}
+        />
       </label>
       <label class="field">
         Since
@@ -57,7 +65,7 @@ export function SearchForm({ selection: { grep, since, until } }: { selection: S
 
 /** Saves all selected lines, also those that the screen leaves out or cuts. */
 export function Download({ selection, name }: { selection: Selection; name: string }): VNode {
-  const running = useRef<Stream>();
+  const running = useRef<Stream>(undefined);
   const [isBusy, setBusy] = useState(false);
   useEffect(() => () => running.current?.cancel(), []);
   const stop = (): void => {
@@ -67,23 +75,31 @@ export function Download({ selection, name }: { selection: Selection; name: stri
   const begin = (): void => {
     const lines: LogLine[] = [];
     const notices = new Set<string>();
-    const read = logReader({ line: (line) => lines.push(line), notice: (text) => notices.add(sentence(text)) }, Infinity);
+    const read = logReader(
+      { line: (line) => lines.push(line), notice: (text) => notices.add(sentence(text)) },
+      Infinity,
+    );
     let size = 0;
     setBusy(true);
-    running.current = stream("get", "/skein/v1/logs", { ...selection, ...LOG_FORMAT }, {
-      data(piece) {
-        size += piece.length;
-        if (size <= DOWNLOAD_BYTES_MAX) return read(piece);
-        stop();
-        toast(`The result exceeds ${bytes(DOWNLOAD_BYTES_MAX)}. Narrow the search, or use the command.`, "degraded");
+    running.current = stream(
+      "get",
+      "/skein/v1/logs",
+      { ...selection, ...LOG_FORMAT },
+      {
+        data(piece) {
+          size += piece.length;
+          if (size <= DOWNLOAD_BYTES_MAX) return read(piece);
+          stop();
+          toast(`The result exceeds ${bytes(DOWNLOAD_BYTES_MAX)}. Narrow the search, or use the command.`, "degraded");
+        },
+        end(failure) {
+          setBusy(false);
+          if (failure) return toast(sentence(failure.message), "failing");
+          save(lines, `${name}-${date(Date.now())}.log`);
+          toast([`Saved ${count(lines.length, "line")}.`, ...notices].join(" "), notices.size ? "degraded" : "healthy");
+        },
       },
-      end(failure) {
-        setBusy(false);
-        if (failure) return toast(sentence(failure.message), "failing");
-        save(lines, `${name}-${date(Date.now())}.log`);
-        toast([`Saved ${count(lines.length, "line")}.`, ...notices].join(" "), notices.size ? "degraded" : "healthy");
-      },
-    });
+    );
   };
   return (
     <button type="button" onClick={isBusy ? stop : begin}>

@@ -90,7 +90,10 @@ export function Logs({ kind, name, services }: LogsProps): VNode {
           )}
           {lines.slice(-SHOWN_MAX).map(({ id, time, task, isStderr, text }) => (
             <div key={id}>
-              <time title={date(time)}>{date(time) !== date(Date.now()) && `${date(time)} `}{clock(time)}</time>
+              <time title={date(time)}>
+                {date(time) !== date(Date.now()) && `${date(time)} `}
+                {clock(time)}
+              </time>
               <span class="task">{task.replace(/\.\w{20,}$/, "")}</span>
               <span class="stream">{isStderr && "err"}</span>
               <span>{marked(text, grep.toLowerCase())}</span>
@@ -172,13 +175,20 @@ function useLog(selection: Selection, services: string[], tail: number): Log {
     const readPresent = (): void => {
       notice(`The leader is too old to search. These are the present tasks of at most ${STREAMS_MAX} services.`);
       for (const id of services) {
-        streams.push(stream("get", "/services/{id}/logs", { id, ...flags }, { data: logReader({ line, notice }), end }));
+        streams.push(
+          stream("get", "/services/{id}/logs", { id, ...flags }, { data: logReader({ line, notice }), end }),
+        );
       }
     };
     const endSearch = (failure?: Failure): void =>
       failure?.status === NOT_IMPLEMENTED && !isNarrowed(selection) ? readPresent() : end(failure);
     const streams = [
-      stream("get", "/skein/v1/logs", { ...selection, ...flags }, { data: logReader({ line, notice }), end: endSearch }),
+      stream(
+        "get",
+        "/skein/v1/logs",
+        { ...selection, ...flags },
+        { data: logReader({ line, notice }), end: endSearch },
+      ),
     ];
     return () => {
       clearTimeout(painter);

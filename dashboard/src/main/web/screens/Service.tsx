@@ -122,17 +122,16 @@ function Explanation(props: {
   if (isStated && refusals.length === 0) return null;
   const more = Slots.length - shown.length + SlotsOmitted;
   return (
-    <Card title={isStated ? "Why no node takes it" : "What is going on"} aside={<code class="faint">{command("service", "explain", Name)}</code>}>
+    <Card
+      title={isStated ? "Why no node takes it" : "What is going on"}
+      aside={<code class="faint">{command("service", "explain", Name)}</code>}
+    >
       <ul class="rows">
         <li>
           <Icon name={Condition} />
           <div>
-            {!isStated && Sentences.map((text) => (
-              <div key={text}>{prose(text)}</div>
-            ))}
-            {!isStated && shown.map(({ Slot, Sentence = "" }) => (
-              <p key={Slot}>{prose(Sentence)}</p>
-            ))}
+            {!isStated && Sentences.map((text) => <div key={text}>{prose(text)}</div>)}
+            {!isStated && shown.map(({ Slot, Sentence = "" }) => <p key={Slot}>{prose(Sentence)}</p>)}
             {refusals.length > 0 && (
               <p>
                 {refusals

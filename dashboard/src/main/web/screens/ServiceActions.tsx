@@ -68,7 +68,9 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
           leavesFor={href(["services"])}
           done={`Removed ${Name}.`}
         >
-          <p>Its tasks stop, and its settings are removed. Its volumes stay, and the nodes keep its logs for a while.</p>
+          <p>
+            Its tasks stop, and its settings are removed. Its volumes stay, and the nodes keep its logs for a while.
+          </p>
         </Form>
       </Action>
     </>

@@ -25,7 +25,10 @@ export function readable(text: string): string {
     .replace(INVISIBLE, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-export function logReader(on: { line(line: LogLine): void; notice(text: string): void }, charsMax = LINE_CHARS_MAX): (bytes: Uint8Array) => void {
+export function logReader(
+  on: { line(line: LogLine): void; notice(text: string): void },
+  charsMax = LINE_CHARS_MAX,
+): (bytes: Uint8Array) => void {
   const decoder = new TextDecoder();
   // A long line comes in several frames, of which only the first has a prefix.
   let begun: LogLine | undefined;

@@ -48,6 +48,7 @@ import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.LeaderLocator;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.RpcAcceptor;
 import dev.skein.manager.rpc.auth.CallAudit;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
@@ -63,6 +64,7 @@ import dev.skein.manager.volume.service.CopyNodeSelector;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.OutboundProxies;
+import dev.skein.proto.v1.LastKnown;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.ProblemList;
@@ -387,8 +389,9 @@ public final class ManagerNode implements AutoCloseable {
     return leader;
   }
 
-  public DashboardService views() {
-    return views;
+  /// Summarizes this manager's own state for the current caller.
+  public LastKnown lastKnown() throws Rejection {
+    return views.lastKnown(problemsWithoutQuorum());
   }
 
   /// Whether the replicated state lists this node as a manager with its current Raft id.

@@ -214,7 +214,7 @@ final class NodeMonitor implements DaemonMonitor {
   public LastKnown lastKnown() throws StatusException {
     var member = node.member();
     var manager = member == null ? null : member.manager().running();
-    return manager == null ? LastKnown.getDefaultInstance() : manager.views().lastKnown();
+    return manager == null ? LastKnown.getDefaultInstance() : manager.lastKnown();
   }
 
   private static @Nullable String raftProblem(ManagerNode manager) {

@@ -2,9 +2,9 @@ package dev.skein.manager.dashboard;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.capacity.stats.ClusterStats;
-import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.ObjectLookup;
@@ -34,6 +34,7 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /// Serves the views, only on the leader. Each call blocks its own virtual thread.
 public final class DashboardService extends ViewsGrpc.ViewsImplBase {
@@ -71,11 +72,13 @@ public final class DashboardService extends ViewsGrpc.ViewsImplBase {
   }
 
   /// Summarizes this manager's own state for the current caller. Needs no leader.
-  public LastKnown lastKnown() throws Rejection {
+  ///
+  /// @param lost the problems without a quorum; null while an election may still end well
+  public LastKnown lastKnown(@Nullable ProblemList lost) throws Rejection {
     var scope = ReadScope.current(store.state());
     var seen = new Observation(scope.state(), Map.of(), peers.get(), clock.instant());
-    return LastKnownView.of(
-        new ViewContext(scope, seen, () -> ProblemFinder.ofState(seen.state(), seen.now())));
+    var known = lost == null ? ProblemRecords.stored(seen.state()) : lost.getProblemsList();
+    return LastKnownView.of(new ViewContext(scope, seen, () -> known));
   }
 
   @Override

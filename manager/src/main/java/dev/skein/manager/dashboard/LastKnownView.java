@@ -22,6 +22,7 @@ final class LastKnownView {
     var worst = ViewQuery.newBuilder().setSort("condition").setLimit(ROWS_MAX).build();
     var services = new ServiceViews(context).list(worst);
     return LastKnown.newBuilder()
+        .addAllProblems(context.problems().stream().limit(ROWS_MAX).toList())
         .addAllNodes(nodes.limit(ROWS_MAX).toList())
         .setNodeCount(context.state.nodes().size())
         .addAllServices(services.getRowsList())

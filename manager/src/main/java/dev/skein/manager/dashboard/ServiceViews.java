@@ -147,7 +147,6 @@ record ServiceViews(ViewContext context) {
         ServiceView.newBuilder()
             .setService(row(standing))
             .setExplanation(explanation(service))
-            .setCanRollBack(service.hasPreviousSpec())
             .setCanPromote(
                 UpdateStates.isRolling(service)
                     && !UpdateStates.isRollingBack(service)
@@ -167,8 +166,13 @@ record ServiceViews(ViewContext context) {
       view.setRollout(rollout(standing));
     }
     if (service.hasPreviousSpec()) {
-      view.addAllChanges(
-          shown(RevisionDiff.between(context.state, service.getPreviousSpec(), spec)));
+      var changes = RevisionDiff.between(context.state, service.getPreviousSpec(), spec);
+      view.addAllChanges(shown(changes));
+      // A restart that has ended leaves nothing to go back to.
+      view.setCanRollBack(
+          UpdateStates.isRolling(service)
+              || UpdateStates.isPaused(service)
+              || changes.stream().anyMatch(each -> !each.getPath().endsWith(".ForceUpdate")));
     }
     return view.build();
   }

@@ -134,7 +134,7 @@ record StackSummaries(ViewContext context) {
         .limit(OverviewView.PROBLEMS_MAX)
         .forEach(view::addProblems);
     if (stack != null) {
-      view.setStatus(status(stack));
+      view.setStatus(status(stack)).setRollbackRevision(StackViews.rollbackRevision(stack));
       view.addAllRevisions(StackViews.history(context.scope, name).getRevisionsList().reversed());
     }
     return view.build();

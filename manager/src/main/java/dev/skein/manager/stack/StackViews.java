@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackHistory;
@@ -118,5 +119,15 @@ public final class StackViews {
     throw Rejection.notFound(
         "stack %s has no revision %s: see \"skein stack history\"",
         stack.getSpec().getName(), Long.toUnsignedString(number));
+  }
+
+  /// Returns the revision to which a rollback returns, or 0 if a rollback would restore nothing.
+  public static long rollbackRevision(Stack stack) {
+    var good = StackRevisions.earlierGood(stack);
+    var latest = Stacks.latest(stack);
+    var hasFailed = latest.getState() == DeploymentState.DEPLOYMENT_STATE_FAILED;
+    return good == null || (latest.getRestores() == good.getNumber() && !hasFailed)
+        ? 0
+        : good.getNumber();
   }
 }

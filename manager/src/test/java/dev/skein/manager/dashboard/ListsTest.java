@@ -4,6 +4,8 @@ import static dev.skein.manager.dashboard.ViewFixture.query;
 import static dev.skein.manager.dashboard.ViewFixture.ref;
 import static dev.skein.manager.plan.World.replicated;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
+import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_FAILED;
 import static java.time.Duration.ofMinutes;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.stack.StackViews;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Config;
@@ -18,6 +21,7 @@ import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.ServiceRow;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.TaskRow;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UserRole;
@@ -229,5 +233,25 @@ final class ListsTest {
             "/data: source shop_data, volume options labels com.docker.stack.namespace=shop",
             "/a].Source[b: source odd, volume options labels k[0].x/y=[v].w",
             "/same: source /same");
+  }
+
+  @Test
+  void aServiceCanRollBackOnlyToOtherSettings() {
+    world.create(replicated("web", 1)).work().update("web", spec -> spec).work();
+    assertThat(user.service("web").getCanRollBack()).isFalse();
+    world.newArgs("web", "other");
+    assertThat(user.service("web").getCanRollBack()).isTrue();
+  }
+
+  @Test
+  void aStackCanRollBackOnlyToASuccessfulRevisionThatItHasLeft() {
+    var stack = Stack.newBuilder();
+    stack.addRevisionsBuilder().setNumber(1).setState(DEPLOYMENT_STATE_FAILED);
+    stack.addRevisionsBuilder().setNumber(2).setState(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(StackViews.rollbackRevision(stack.build())).isZero();
+    stack.addRevisionsBuilder().setNumber(3).setState(DEPLOYMENT_STATE_FAILED);
+    assertThat(StackViews.rollbackRevision(stack.build())).isEqualTo(2);
+    stack.addRevisionsBuilder().setNumber(4).setRestores(2).setState(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(StackViews.rollbackRevision(stack.build())).isZero();
   }
 }

@@ -5,6 +5,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_DEPLOYMENT_FAILED;
 
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.stack.StackViews;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Problem;
@@ -32,7 +33,9 @@ public final class StackProblems {
     var repair = "Read \"skein stack logs %s\", and deploy again".formatted(name);
     if (latest.getState() == DEPLOYMENT_STATE_FAILED) {
       var orBack =
-          stack.getRevisionsCount() > 1 ? ", or run \"skein stack rollback " + name + "\"." : ".";
+          StackViews.rollbackRevision(stack) > 0
+              ? ", or run \"skein stack rollback " + name + "\"."
+              : ".";
       var cause = cause(name, latest, "failed");
       return Stream.of(
           Problems.failing(PROBLEM_TYPE_DEPLOYMENT_FAILED, "stack", name, cause, repair + orBack)

@@ -334,8 +334,10 @@ final class Exchange {
     if (link == null || dispatch == null || dispatch.target.port != 0) {
       return;
     }
-    if (state != State.WAITING && !client.isWritable()) {
-      // The replica is not read, so it is not silent. The client's pause has a limit of its own.
+    boolean behind =
+        !client.isWritable() || (client instanceof Http1Client && connection.socket.hasBacklog());
+    if (state != State.WAITING && behind) {
+      // An answer that waits for the client is not silent. That wait has a limit of its own.
       movedNanos = nowNanos;
     }
     long silent = nowNanos - movedNanos;

@@ -70,7 +70,7 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
       return;
     }
     if (!Http2Messages.hasRequestPseudoHeaders(headers)) {
-      connection.refused("malformed", HttpResponseStatus.BAD_REQUEST);
+      loop.quota.refused("malformed");
       throw Http2Exception.streamError(stream.id(), Http2Error.PROTOCOL_ERROR, "pseudo-headers");
     }
     int units = 1 + Http2Messages.heapBytes(headers) / ClientQuota.UNIT_BYTES;
@@ -271,11 +271,15 @@ final class Http2Client extends Http2Endpoint<Http2Client.Request>
     }
 
     void check(long nowNanos) {
+      // A closed window stops the replica's answer, even if none of its bytes wait here.
+      if (!isOpen() || (isWritable() && !hasUnsent())) {
+        sentNanos = nowNanos;
+      }
       long unread = nowNanos - sentNanos;
       if (!loop.hasShortage()) {
         unread = Math.min(unread, nowNanos - creditNanos);
       }
-      if (isOpen() && hasUnsent() && unread > connection.pauseNanos()) {
+      if (unread > connection.pauseNanos()) {
         abort(false);
       } else if (exchange != null) {
         exchange.check(nowNanos);

@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -149,6 +150,23 @@ class Http2FramesTest {
     assertThat(status()).isEqualTo("413");
     assertThat(next(DATA, RESET).flags).isEqualTo(END_STREAM);
     assertThat(next(RESET).payload.getInt()).isZero();
+  }
+
+  @Test
+  void aStreamWhoseWindowStaysClosedIsLetGoAfterAnHour() throws Exception {
+    request(1, END_STREAM);
+    var replica = replicas.accept();
+    head(replica);
+    send(replica, "HTTP/1.1 200 OK\r\n\r\n");
+    assertThat(status()).isEqualTo("200");
+    // SETTINGS_INITIAL_WINDOW_SIZE is 0.
+    write(SETTINGS, 0, 0, new byte[] {0, 4, 0, 0, 0, 0});
+    next(SETTINGS);
+
+    front.pass(Duration.ofMinutes(59));
+    assertThat(front.counters().getActive()).isEqualTo(1);
+    front.pass(Duration.ofMinutes(2));
+    assertThat(next(RESET).stream).isEqualTo(1);
   }
 
   @Test

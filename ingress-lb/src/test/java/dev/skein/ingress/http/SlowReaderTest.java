@@ -97,7 +97,7 @@ class SlowReaderTest {
     var body = download(front.http, LARGE).getInputStream();
 
     for (int i = 0; i < 6; i++) {
-      front.pass(Duration.ofSeconds(25));
+      pause(Duration.ofSeconds(25));
       read(body, 2 * PIECE);
     }
     read(body, LARGE - 12 * PIECE);
@@ -123,7 +123,7 @@ class SlowReaderTest {
     head(replica);
 
     for (int i = 0; i < 6; i++) {
-      front.pass(Duration.ofSeconds(20));
+      pause(Duration.ofSeconds(20));
       read(replica.getInputStream(), 2 * PIECE);
     }
     read(replica.getInputStream(), LARGE - 12 * PIECE);
@@ -131,11 +131,12 @@ class SlowReaderTest {
     assertThat(head(client)).startsWith("HTTP/1.1 200");
   }
 
-  /// The first sweeps let the buffers fill.
+  /// First gives the event loop enough turns to fill the buffers.
   private void pause(Duration time) {
-    front.pass(Duration.ZERO);
-    front.pass(time.dividedBy(2));
-    front.pass(time.dividedBy(2));
+    for (int turn = 0; turn < LARGE / PIECE; turn++) {
+      front.pass(Duration.ZERO);
+    }
+    front.pass(time);
   }
 
   /// A client with a small buffer, so that the proxy's kernel learns of each read.

@@ -87,6 +87,7 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
       Set.of(
           "skein/v1/api.proto",
           "skein/v1/alert_api.proto",
+          "skein/v1/problem.proto",
           "skein/v1/view.proto",
           "skein/v1/usage.proto",
           "skein/v1/capacity.proto",

@@ -1,5 +1,7 @@
 package dev.skein.manager.problem;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static dev.skein.manager.plan.World.replicated;
 import static java.time.Duration.ofDays;
 import static java.time.Duration.ofMinutes;
@@ -176,8 +178,9 @@ final class ProblemFinderTest {
     assertThat(ids()).isEmpty();
   }
 
-  @Test
-  void aFailedDeploymentAndItsFailingServiceAreOneCause() {
+  @ParameterizedTest
+  @ValueSource(strings = {"STACK_SERVICE_STATE_FAILED", "STACK_SERVICE_STATE_STARTING"})
+  void aFailedDeploymentAndItsFailingServiceAreOneCause(StackServiceState state) {
     world.create(pinned("shop_db", "nowhere").putLabels(Stacks.LABEL, "shop")).work();
     var stack = Stack.newBuilder().setId("s");
     stack.getSpecBuilder().setName("shop");
@@ -187,7 +190,7 @@ final class ProblemFinderTest {
         .setState(DeploymentState.DEPLOYMENT_STATE_FAILED)
         .addServicesBuilder()
         .setName("shop_db")
-        .setState(StackServiceState.STACK_SERVICE_STATE_FAILED);
+        .setState(state);
     world.change(ChangeSets.create(Kinds.STACK, stack.build()));
     assertThat(ids())
         .containsExactly(

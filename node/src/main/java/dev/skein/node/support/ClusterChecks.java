@@ -1,5 +1,6 @@
 package dev.skein.node.support;
 
+import java.util.Comparator;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.some;
@@ -80,6 +81,7 @@ final class ClusterChecks {
             troubled.contains(each.getCheck())
                 && (each.getPassed() || each.getCheck().equals("backup")));
     findings.addAll(found);
+    findings.sort(Comparator.comparing(Finding::getCheck));
     return findings;
   }
 

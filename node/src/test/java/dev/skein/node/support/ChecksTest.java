@@ -1,5 +1,8 @@
 package dev.skein.node.support;
 
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ProblemType;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.problem.ProblemFinder;
@@ -127,6 +130,29 @@ class ChecksTest {
         .filteredOn(finding -> finding.getCheck().equals("backup"))
         .map(ChecksTest::result)
         .containsExactly(expected);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "PROBLEM_TYPE_ROUTE_UNANSWERED,web,routes,failure",
+    "PROBLEM_TYPE_PROXY_DOWN,'',routes,failure",
+    "PROBLEM_TYPE_REPLICAS_FAILING,web,services,failure",
+    "PROBLEM_TYPE_REPLICAS_FAILING,worker,services,warning",
+    "PROBLEM_TYPE_DEPLOYMENT_FAILED,web,services,warning",
+    "PROBLEM_TYPE_BACKUP_FAILED,worker,volume backups,failure",
+    "PROBLEM_TYPE_CHANNEL_FAILING,'',channel failing,failure"
+  })
+  void aFailingProblemThatVisitorsMeetFailsItsCheck(
+      ProblemType type, String service, String check, String expected) {
+    var web = Service.newBuilder().setId("web");
+    web.getSpecBuilder().setName("web").addRoutesBuilder().setHost("shop.example");
+    var creation = ChangeSets.of(NOW, ChangeSets.create(web.build()));
+    var state = ClusterState.empty().apply(1, List.of(creation)).state();
+    var problem = Problems.failing(type, "", "x", "Cause.", "Repair.").setService(service).build();
+
+    assertThat(ProblemFindings.of(state, List.of(problem)))
+        .map(each -> each.getCheck() + " " + result(each) + " " + each.getDetail())
+        .containsExactly(check + " " + expected + " Cause. Repair.");
   }
 
   @Test

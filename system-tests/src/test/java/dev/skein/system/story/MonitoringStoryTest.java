@@ -88,6 +88,7 @@ final class MonitoringStoryTest {
                   w1.directory().toString()));
       theFiguresAreTrue(m1, w1, prometheus);
       backupsFailUntilTheyHaveADirectory(m1, prometheus);
+      assertThat(m2.cli().ok(words("alert ls -q"))).contains("two-managers/quorum");
       everyMetricIsValidAndDocumented(nodes);
       everyPanelHasData(prometheus);
       m1.cli().ok(words("swarm update --backup-rm"));

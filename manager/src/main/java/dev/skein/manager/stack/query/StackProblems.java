@@ -1,5 +1,9 @@
 package dev.skein.manager.stack.query;
 
+import java.util.Comparator;
+import dev.skein.proto.v1.StackServiceStatus;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_FAILED;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_DEPLOYMENT_FAILED;
 
@@ -64,10 +68,12 @@ public final class StackProblems {
         .formatted(revision.getNumber(), stack, outcome, revision.getMessage());
   }
 
+  /// Returns the service that has failed, or else one that was still starting at the timeout.
   private static String failedService(StackRevision revision) {
-    return revision.getServicesList().stream()
-        .filter(each -> each.getState() == StackServiceState.STACK_SERVICE_STATE_FAILED)
-        .map(each -> each.getName())
+    return Stream.of(STACK_SERVICE_STATE_FAILED, STACK_SERVICE_STATE_STARTING)
+        .flatMap(state -> revision.getServicesList().stream().filter(it -> it.getState() == state))
+        .sorted(Comparator.comparing(it -> it.getMessage().isEmpty()))
+        .map(StackServiceStatus::getName)
         .findFirst()
         .orElse("");
   }

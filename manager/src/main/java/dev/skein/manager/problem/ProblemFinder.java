@@ -1,6 +1,7 @@
 package dev.skein.manager.problem;
 
 import dev.skein.manager.alert.query.ChannelProblems;
+import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.member.query.QuorumProblems;
@@ -8,7 +9,6 @@ import dev.skein.manager.node.query.HostProblems;
 import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
-import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.service.query.MemoryKills;
 import dev.skein.manager.service.query.ServiceProblems;
@@ -93,8 +93,7 @@ public final class ProblemFinder {
 
   /// A mute of a cause also covers what follows from it.
   private static List<Problem> muted(List<Problem> problems, ClusterState state, Instant now) {
-    var cluster = state.cluster();
-    var mutes = cluster == null ? List.<AlertMute>of() : cluster.getAlertMutesList();
+    var mutes = AlertMutes.active(state, now);
     var byId = new HashMap<String, Problem>();
     problems.forEach(each -> byId.put(each.getId(), each));
     var result = new ArrayList<Problem>();
@@ -102,21 +101,12 @@ public final class ProblemFinder {
       var cause = byId.getOrDefault(problem.getCausedBy(), problem);
       var shown = problem.toBuilder();
       mutes.stream()
-          .filter(mute -> covers(mute.getSubject(), problem) || covers(mute.getSubject(), cause))
+          .filter(mute -> AlertMutes.matches(mute, problem) || AlertMutes.matches(mute, cause))
           .map(AlertMute::getUntil)
-          .filter(until -> Times.instant(until).isAfter(now))
           .max(Times::compare)
           .ifPresent(shown::setMutedUntil);
       result.add(shown.build());
     }
     return List.copyOf(result);
-  }
-
-  private static boolean covers(String subject, Problem problem) {
-    return subject.isEmpty()
-        || subject.equals(problem.getId())
-        || subject.equals(problem.getName())
-        || subject.equals(problem.getService())
-        || subject.equals(Problems.word(problem.getType()));
   }
 }

@@ -1,7 +1,5 @@
 package dev.skein.manager.problem;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static dev.skein.manager.plan.World.replicated;
 import static java.time.Duration.ofDays;
 import static java.time.Duration.ofMinutes;
@@ -40,6 +38,8 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// What the finders make of the work of the real planners.
 final class ProblemFinderTest {

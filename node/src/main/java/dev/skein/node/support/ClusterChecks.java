@@ -1,6 +1,5 @@
 package dev.skein.node.support;
 
-import java.util.Comparator;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.some;
@@ -24,6 +23,7 @@ import dev.skein.state.StoredImages;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.TreeMap;

@@ -1,11 +1,9 @@
 package dev.skein.node.support;
 
-import dev.skein.manager.problem.state.Problems;
-import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.ProblemType;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.problem.ProblemFinder;
+import dev.skein.manager.problem.state.Problems;
 import dev.skein.model.ClockSkew;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
@@ -17,6 +15,8 @@ import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Pong;
+import dev.skein.proto.v1.ProblemType;
+import dev.skein.proto.v1.Service;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;

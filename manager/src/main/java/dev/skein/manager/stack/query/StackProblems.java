@@ -1,11 +1,9 @@
 package dev.skein.manager.stack.query;
 
-import java.util.Comparator;
-import dev.skein.proto.v1.StackServiceStatus;
-import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
-import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_FAILED;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_DEPLOYMENT_FAILED;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
 
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
@@ -15,9 +13,10 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackRevision;
-import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.StackServiceStatus;
 import dev.skein.state.Kinds;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 

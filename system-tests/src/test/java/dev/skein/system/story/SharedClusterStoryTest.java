@@ -36,6 +36,10 @@ final class SharedClusterStoryTest {
   @Order(20)
   final class Route extends RouteStory {}
 
+  @Nested
+  @Order(47)
+  final class Restart extends RestartStory {}
+
   /// Last, because it removes nodes.
   @Nested
   @Order(99)

@@ -6,6 +6,7 @@ import dev.skein.manager.backup.query.ClusterBackupProblems;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.member.query.QuorumProblems;
 import dev.skein.manager.node.query.HostProblems;
+import dev.skein.manager.node.query.LogForwardingProblems;
 import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
@@ -34,6 +35,7 @@ public final class ProblemFinder {
       List.of(
           NodeProblems::of,
           HostProblems::of,
+          LogForwardingProblems::of,
           QuorumProblems::of,
           UpgradeProblems::of,
           ServiceProblems::of,

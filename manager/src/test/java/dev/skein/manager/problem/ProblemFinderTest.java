@@ -20,6 +20,7 @@ import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
@@ -64,6 +65,28 @@ final class ProblemFinderTest {
     return problems.stream()
         .map(it -> it.getId() + (it.getCausedBy().isEmpty() ? "" : " < " + it.getCausedBy()))
         .toList();
+  }
+
+  @Test
+  void aReceiverOfLogsThatIsDownIsOneProblemAndAnOlderNodeIsAnother() {
+    world.node(
+        "old",
+        node ->
+            node.setDescription(
+                node.getDescription().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM - 1)));
+    var failed = NodeStats.newBuilder().setLogForwardingError("Connection refused").build();
+    var stats = Map.of("a", failed, "b", failed, "old", NodeStats.getDefaultInstance());
+    assertThat(ProblemFinder.of(new Observation(world.state(), stats, peers, world.now())))
+        .isEmpty();
+
+    var cluster = world.state().cluster().toBuilder();
+    cluster.getSpecBuilder().getLogsBuilder().setForward("tcp://logs:514");
+    world.change(ChangeSets.update(cluster.build()));
+
+    var problems = ProblemFinder.of(new Observation(world.state(), stats, peers, world.now()));
+    assertThat(ids(problems)).containsExactly("log-forwarding/logs", "log-forwarding/old");
+    assertThat(problems.getFirst().getCause())
+        .isEqualTo("Node a and 1 more can't forward logs to tcp://logs:514: Connection refused.");
   }
 
   private void manager(String name, boolean answers) {

@@ -40,6 +40,10 @@ final class SharedClusterStoryTest {
   @Order(47)
   final class Restart extends RestartStory {}
 
+  @Nested
+  @Order(50)
+  final class Logs extends LogsStory {}
+
   /// Last, because it removes nodes.
   @Nested
   @Order(99)

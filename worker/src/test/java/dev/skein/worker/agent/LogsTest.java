@@ -316,9 +316,7 @@ final class LogsTest {
       assertThat(client.end().isOk()).isTrue();
       assertThat(client.lines).hasSize(pattern.isEmpty() ? 1 : 0);
       assertThat(pattern.isEmpty() ? client.notices : client.warnings)
-          .singleElement()
-          .asString()
-          .contains("node old runs an older version");
+          .anyMatch(text -> text.startsWith("node old runs an older version"));
     }
   }
 

@@ -94,7 +94,7 @@ final class ServiceLogReader {
 
   private LogsResponse interruption() {
     interrupted = true;
-    var resumed = request.toBuilder();
+    var resumed = request.toBuilder().setResumed(request.hasSearch());
     // A task without a position has begun meanwhile, so all its lines are new.
     resumed
         .getOptionsBuilder()

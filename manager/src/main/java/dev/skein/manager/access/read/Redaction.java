@@ -53,6 +53,7 @@ public final class Redaction {
           Ipam driver
           IpamConfig subnet ip_range gateway
           LocalNodeInfo node_id node_addr cluster_id
+          LogSettings forward
           ManagerStatus addr raft_addr raft_id
           MountSpec source target
           Move task_id service_id from_node_id to_node_id volumes

@@ -38,6 +38,7 @@ final class LogCall {
   final LogPositions positions = new LogPositions();
 
   private final LogOptions options;
+  private final boolean resumes;
   // Time of the last line of each lost node that sends no positions.
   private final Map<String, Timestamp> seenOfNode = new HashMap<>();
 
@@ -48,6 +49,7 @@ final class LogCall {
   LogCall(LogsRequest asked, LogClient client, LogTarget target, InstantSource clock) {
     options = asked.getOptions();
     options.getPositionsList().forEach(positions::add);
+    resumes = asked.getResumed() || options.getPositionsCount() > 0;
     this.client = client;
     this.merge = new LogMerge(client, !options.getFollow(), clock);
     this.target = target;
@@ -113,7 +115,7 @@ final class LogCall {
 
   /// Whether the client continues a call that an earlier leader began.
   boolean resumes() {
-    return options.getPositionsCount() > 0;
+    return resumes;
   }
 
   /// Whether a follower may still get more.
@@ -130,7 +132,9 @@ final class LogCall {
     var stopped = positions.of(logs.sources::containsKey);
     var search = target.search();
     if (searches && search != null) {
-      var resumed = resumes() || heardNodes.contains(logs.nodeId);
+      // A node that comes later is asked for no tail, and must not give all that it keeps instead.
+      var resumed =
+          resumes || heardNodes.contains(logs.nodeId) || (later && options.getTail() >= 0);
       // Only the nodes know which of them has the log of a task that is gone.
       var possible =
           positions.of(id -> resumed && logs.nodeId.equals(known.getOrDefault(id, logs.nodeId)));

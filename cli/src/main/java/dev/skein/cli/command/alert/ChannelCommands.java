@@ -15,6 +15,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.ListingFlags;
+import dev.skein.cli.framework.UsageException;
 import dev.skein.model.ChannelNames;
 import dev.skein.model.GoDuration;
 import dev.skein.model.LetterCase;
@@ -64,6 +65,8 @@ final class ChannelCommands {
                 "mail",
                 "heartbeat"),
             Flag.duration("after", "How long a problem must last").byDefault("30s"))
+        // The usual error for a surplus argument would quote the URL.
+        .arguments(2, Integer.MAX_VALUE)
         .examples(
             "skein alert channel add phone https://ntfy.sh/a-long-secret-topic",
             "skein alert channel add chat - < webhook.txt",
@@ -74,6 +77,9 @@ final class ChannelCommands {
 
   private static int create(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
+    if (arguments.positional().size() > 2) {
+      throw new UsageException("give only a name and a URL; the format follows --format");
+    }
     var name = requireName(arguments.argument(0));
     var url = arguments.argument(1);
     var format = LetterCase.upper(arguments.text("format", "unspecified"));

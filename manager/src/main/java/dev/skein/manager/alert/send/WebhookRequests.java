@@ -17,6 +17,7 @@ import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Writes a message as the HTTP request that its receiver documents. In each format, users' text
 /// can't become markup, a link, a mention or a header.
@@ -66,7 +67,7 @@ final class WebhookRequests {
     return URI.create(uri + (uri.getRawQuery() == null ? "?" : "&") + query);
   }
 
-  /// Writes the message with the API's names. Every field is present, which spares scripts a check.
+  /// Writes the message as the API would, whose writer this module can't use.
   private static Map<String, ?> json(AlertMessage message) {
     var json = new LinkedHashMap<String, Object>();
     json.put("ID", message.getId());
@@ -79,22 +80,21 @@ final class WebhookRequests {
     return json;
   }
 
-  /// Writes a problem as the API does, without its empty fields.
-  private static Map<String, ?> json(Problem problem) {
-    var json = new LinkedHashMap<String, String>();
+  /// Gson leaves out the times that are null.
+  private static Map<String, @Nullable String> json(Problem problem) {
+    var json = new LinkedHashMap<String, @Nullable String>();
     json.put("ID", problem.getId());
-    json.put("Type", problem.getTypeValue() == 0 ? "" : Problems.word(problem.getType()));
+    json.put("Type", Problems.word(problem.getType()));
     json.put("Kind", problem.getKind());
     json.put("Name", problem.getName());
     json.put("Condition", isFailing(problem) ? "failing" : "degraded");
     json.put("Cause", problem.getCause());
     json.put("Repair", problem.getRepair());
     json.put("Text", problem.getText());
-    json.put("Since", problem.hasSince() ? Times.instant(problem.getSince()).toString() : "");
-    json.put("Until", problem.hasUntil() ? Times.instant(problem.getUntil()).toString() : "");
+    json.put("Since", problem.hasSince() ? Times.instant(problem.getSince()).toString() : null);
+    json.put("Until", problem.hasUntil() ? Times.instant(problem.getUntil()).toString() : null);
     json.put("CausedBy", problem.getCausedBy());
     json.put("Service", problem.getService());
-    json.values().removeIf(String::isEmpty);
     return json;
   }
 

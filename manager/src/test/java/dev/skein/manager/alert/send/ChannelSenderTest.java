@@ -108,7 +108,7 @@ class ChannelSenderTest {
                 {"ID": "m1", "Cluster": "prod", "Time": "2030-05-06T07:08:09Z", "Recovered": [],
                  "Omitted": 0, "Test": false, "Problems": [{
                    "ID": "node-down/w1", "Type": "node-down", "Kind": "node", "Name": "w1",
-                   "Condition": "failing", "Since": "2030-05-06T06:55:35Z",
+                   "Condition": "failing", "Since": "2030-05-06T06:55:35Z", "CausedBy": "", "Service": "",
                    "Cause": "Node w1 is down.", "Repair": "Start it, or run \\"skein node rm w1\\".",
                    "Text": "Node w1 is down. Start it, or run \\"skein node rm w1\\"."}]}
                 """));

@@ -87,7 +87,7 @@ final class NodeViews {
     var state = state(node);
     var condition =
         switch (state) {
-          case "draining", "unknown" -> CONDITION_CHANGING;
+          case "draining", "restarting", "unknown" -> CONDITION_CHANGING;
           case "drained", "down" -> CONDITION_IDLE;
           default -> CONDITION_HEALTHY;
         };
@@ -113,6 +113,9 @@ final class NodeViews {
   private String state(Node node) {
     if (NodeStates.isDown(node)) {
       return "down";
+    }
+    if (NodeStates.isRestarting(node)) {
+      return "restarting";
     }
     if (node.hasManagerStatus() && context.isUnreachable(node)) {
       return "unreachable";

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.Restarting;
 import dev.skein.proto.v1.RoutingUpdate;
 import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.TaskState;
@@ -496,5 +497,30 @@ final class AgentCoreTest {
         .filter(AgentEffect.ConfirmRouting.class::isInstance)
         .map(each -> ((AgentEffect.ConfirmRouting) each).answer().getRoutingApplied().getIndex())
         .toList();
+  }
+
+  @Test
+  void aRestartIsAnnouncedUntilALeaderConfirmsIt() {
+    on(new AgentEvent.Restart());
+    assertThat(core.hello(NodeDescription.getDefaultInstance(), "").getRestarting()).isTrue();
+
+    manager(
+        DispatcherMessage.newBuilder()
+            .setAccepted(SessionAccepted.newBuilder().setTakesRestarting(true)));
+    assertThat(sent()).anyMatch(AgentMessage::hasRestarting);
+    assertThat(core.mayRestart()).isFalse();
+
+    manager(DispatcherMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
+    assertThat(core.mayRestart()).isTrue();
+  }
+
+  @Test
+  void anOlderLeaderIsNotToldOfARestartAndNotAwaited() {
+    accepted("s");
+
+    on(new AgentEvent.Restart());
+
+    assertThat(sent()).noneMatch(AgentMessage::hasRestarting);
+    assertThat(core.mayRestart()).isTrue();
   }
 }

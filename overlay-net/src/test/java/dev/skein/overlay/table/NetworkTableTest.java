@@ -1,0 +1,33 @@
+package dev.skein.overlay.table;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.proto.v1.NetworkEndpoint;
+import dev.skein.proto.v1.NetworkUpdate;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class NetworkTableTest {
+  /// The nodes to which the service's virtual IP leads while the daemon of `a` restarts.
+  private static List<String> ready(Set<String> lost) {
+    var update = NetworkUpdate.newBuilder().setComplete(true);
+    var network = update.addNetworksBuilder().setNetworkId("n");
+    network.getNetworkBuilder().setId("n");
+    network.addServicesBuilder().setServiceId("web");
+    for (var node : List.of("a", "b")) {
+      update.addPeersBuilder().setNodeId(node).setRestarting(node.equals("a"));
+      network.addEndpointsBuilder().setId(node).setNodeId(node).setServiceId("web").setReady(true);
+    }
+    var table = NetworkTable.EMPTY.with(update.build()).avoiding(lost);
+    return table.networks().get("n").ready(network.getServices(0)).stream()
+        .map(NetworkEndpoint::getNodeId)
+        .toList();
+  }
+
+  @Test
+  void aRestartingNodeIsAvoidedButPreferredToALostOne() {
+    assertThat(ready(Set.of())).containsExactly("b");
+    assertThat(ready(Set.of("b"))).containsExactly("a");
+  }
+}

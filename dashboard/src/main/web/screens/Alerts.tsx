@@ -6,6 +6,7 @@ import { useRights, useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { command, count, number } from "../text/format";
 import { Action, Field, Form } from "../ui/Action";
+import { Stated } from "../ui/Lists";
 import { Card, Empty, Loaded, Page } from "../ui/Page";
 import { type Problem, Problems } from "../ui/Problems";
 import { Age } from "../ui/Status";
@@ -61,7 +62,7 @@ export function Alerts(): VNode {
         )}
       </Loaded>
       {mutes.length > 0 && <Mutes mutes={mutes} />}
-      {isAdmin && <Channels />}
+      <Stated.Provider value={live.data?.Problems ?? []}>{isAdmin && <Channels />}</Stated.Provider>
     </Page>
   );
 }

@@ -7,6 +7,7 @@ import type { Schema } from "../api/types";
 import { href } from "../router";
 import { command, duration, sentence } from "../text/format";
 import { Action, Field, Form } from "../ui/Action";
+import { useUnstated } from "../ui/Lists";
 import { Card, Empty, Loaded, Notice } from "../ui/Page";
 import { Age, Status } from "../ui/Status";
 import { Named, Table } from "../ui/Table";
@@ -68,11 +69,12 @@ export function Channels(): VNode {
 }
 
 function Delivery({ status }: { status: Schema["AlertChannelStatus"] }): VNode {
+  const error = useUnstated()(status.Error);
   if (!status.Error) return status.LastSentAt ? <Age time={status.LastSentAt} /> : <span class="faint">None yet</span>;
   return (
     <>
       <Status condition="failing" />
-      <small>{sentence(status.Error)}</small>
+      {error && <small>{sentence(error)}</small>}
     </>
   );
 }

@@ -30,7 +30,8 @@ export function Overview(): VNode {
 function Cluster({ summary }: { summary: Summary }): VNode {
   const { isAdmin } = useRights();
   const doctor = useWatch("/skein/v1/doctor", { brief: true }, { everySeconds: 60, when: isAdmin });
-  const findings = doctor.data?.Findings ?? [];
+  // The screen begins with the problems, and has newer ones than the doctor.
+  const findings = doctor.data?.Findings?.filter(({ ProblemID }) => !ProblemID) ?? [];
   return (
     <Stated.Provider value={summary.Problems}>
       <Verdict summary={summary} findings={findings} />

@@ -116,10 +116,13 @@ function Explanation(props: {
   const { Condition, Name } = props.service;
   if (AsDesired && Condition !== "degraded" && Condition !== "failing") return null;
   const shown = Slots.slice(0, 5);
-  const refusals = Slots.flatMap(({ Refusals = [] }) => Refusals);
+  const nodesByReason = new Map<string, Set<string>>();
+  for (const { NodeName = "", Reason = "" } of Slots.flatMap(({ Refusals = [] }) => Refusals)) {
+    nodesByReason.set(Reason, (nodesByReason.get(Reason) ?? new Set<string>()).add(NodeName));
+  }
   // The problems tell the cause. Only the nodes' reasons for refusing a task add to it.
   const isStated = Problems.length > 0 && Condition !== "changing";
-  if (isStated && refusals.length === 0) return null;
+  if (isStated && nodesByReason.size === 0) return null;
   const more = Slots.length - shown.length + SlotsOmitted;
   return (
     <Card
@@ -132,15 +135,11 @@ function Explanation(props: {
           <div>
             {!isStated && Sentences.map((text) => <div key={text}>{prose(text)}</div>)}
             {!isStated && shown.map(({ Slot, Sentence = "" }) => <p key={Slot}>{prose(Sentence)}</p>)}
-            {refusals.length > 0 && (
-              <p>
-                {refusals
-                  .slice(0, 5)
-                  .map(({ NodeName, Reason }) => `${NodeName}: ${Reason}`)
-                  .join("; ")}
-                {refusals.length > 5 && "; …"}
+            {[...nodesByReason].slice(0, 5).map(([reason, nodes]) => (
+              <p key={reason}>
+                {nodes.size > 5 ? count(nodes.size, "node") : [...nodes].sort().join(", ")}: {prose(reason)}
               </p>
-            )}
+            ))}
             {!isStated && more > 0 && <p>The command shows {count(more, "more slot")}.</p>}
           </div>
         </li>

@@ -95,11 +95,20 @@ function Deployment({ status }: { status: Schema["StackStatus"] }): VNode | null
         keyOf={(row) => row.Name ?? ""}
         columns={[
           { title: "Service", cell: ({ Name = "", Message }) => <Named name={Name} below={unstated(Message)} /> },
-          { title: "Step", cell: ({ State = "waiting" }) => <Status condition={CONDITIONS[State]} text={State} /> },
+          { title: "Step", cell: ({ State = "waiting" }) => <Step state={State} isOver={status.State === "failed"} /> },
           { title: "Tasks", style: "number", cell: (row) => `${row.AchievedTasks ?? 0}/${row.WantedTasks ?? 0}` },
         ]}
       />
     </Card>
+  );
+}
+
+function Step({ state, isOver }: { state: Schema["StackServiceState"]; isOver: boolean }): VNode {
+  const isLate = isOver && CONDITIONS[state] === "changing";
+  return isLate ? (
+    <Status condition="degraded" text="unfinished" />
+  ) : (
+    <Status condition={CONDITIONS[state]} text={state} />
   );
 }
 

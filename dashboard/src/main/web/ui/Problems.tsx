@@ -33,6 +33,7 @@ export function Problems({ problems, below, ...shared }: ProblemsProps): VNode {
     <ul class="rows problems">
       {grouped(problems).map(({ cause, consequences }, index) => (
         <Entry key={cause.ID || cause.Text} problem={cause} {...shared}>
+          {cause.CausedBy && <p>It follows from the problem {cause.CausedBy}.</p>}
           {below?.(cause, index)}
           {consequences.length > 0 && (
             <details>
@@ -92,7 +93,7 @@ function Entry(
 function Advice({ text }: { text: string }): VNode {
   return (
     <div class="repair">
-      {repairParts(text).map((part, index) => (index % 2 ? <Command key={part} text={part} /> : part))}
+      {repairParts(text).map((part, index) => (index % 2 ? <Command key={part} text={part} /> : part !== "." && part))}
     </div>
   );
 }

@@ -77,7 +77,8 @@ final class ProblemFindings {
 
   private static Stream<Finding> finding(String check, Problem problem, boolean fails) {
     var text = problem.getText();
-    return Stream.of(fails ? Findings.failure(check, text) : Findings.warning(check, text));
+    var finding = fails ? Findings.failure(check, text) : Findings.warning(check, text);
+    return Stream.of(finding.toBuilder().setProblemId(problem.getId()).build());
   }
 
   private static boolean hasVisitors(ClusterState state, Problem problem) {

@@ -7,6 +7,7 @@ import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.ConnectionFlood;
+import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.dev.ProcessServiceSpec;
@@ -15,8 +16,11 @@ import dev.skein.testcluster.HttpConnection;
 import dev.skein.testcluster.HttpsHost;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// A service with a route, its HTTPS clients at every node, and the faults that only they need.
@@ -73,7 +77,8 @@ final class FrontDoor implements AutoCloseable {
               .with("TaskTemplate.Placement", "{MaxReplicas: 1}")
               .with(
                   "TaskTemplate.ContainerSpec",
-                  "{Healthcheck: {Test: [HTTP, '/health'], Interval: 1000000000}}")
+                  "{Healthcheck: {Test: [HTTP, '/health'], Interval: 1000000000, StartPeriod:"
+                      + " 60000000000, StartInterval: 1000000000}}")
               .with("UpdateConfig", "{Parallelism: 1, Monitor: 1000000000}")
               .label("skein.route", HOST + ":80")
               .spec());
@@ -86,6 +91,20 @@ final class FrontDoor implements AutoCloseable {
       Gate.awaitAnswers(lab, probe);
     }
     return probe;
+  }
+
+  /// The proxy of a node answers a request, whatever its answer is.
+  static ClusterCondition answersAt(LabNode node) {
+    return new ClusterCondition(
+        "the proxy of " + node + " answers",
+        cluster -> {
+          try (var socket = cluster.outside().call(() -> new Socket(node.address(), HTTP_PORT))) {
+            socket.setSoTimeout(TIMEOUT_MS);
+            var request = "GET / HTTP/1.1\r\nHost: " + HOST + "\r\n\r\n";
+            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            return socket.getInputStream().read() < 0 ? Optional.of("no answer") : Optional.empty();
+          }
+        });
   }
 
   private MeshProbe.Caller caller(HttpsHost host, String address, boolean keep) {

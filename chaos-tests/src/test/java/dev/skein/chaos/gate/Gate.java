@@ -31,6 +31,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -48,7 +49,9 @@ import java.util.stream.Collectors;
 final class Gate {
 
   private static final Duration SOON = Duration.ofMinutes(2);
-  private static final Duration DEADMAN = Duration.ofMinutes(2);
+
+  /// Longer than a fault's preparation and its longest hold.
+  private static final Duration DEADMAN = Duration.ofMinutes(5);
 
   /// A worker that is cut off keeps its tasks until it hears otherwise, while they also run
   /// elsewhere.
@@ -56,6 +59,9 @@ final class Gate {
 
   /// Maximum time without an acknowledged change while there is a quorum.
   private static final Duration GAP_MAX = Duration.ofSeconds(30);
+
+  /// Begins the names of the clients' services, whose replicas no node can run.
+  static final String WORKLOAD_PREFIX = "wl-";
 
   private static final int KEYS = 50;
   private static final int ANSWER_SECONDS = 3;
@@ -155,7 +161,12 @@ final class Gate {
     var managers = lab.entries();
     var settings =
         new WorkloadSettings(
-            seed, WorkloadSettings.CLIENTS_PER_KEY_MAX, KEYS, "wl-", ANSWER_SECONDS, PAUSE);
+            seed,
+            WorkloadSettings.CLIENTS_PER_KEY_MAX,
+            KEYS,
+            WORKLOAD_PREFIX,
+            ANSWER_SECONDS,
+            PAUSE);
     var pause = CALL_PAUSE.dividedBy(lab.nodes().size());
     try (var history = OperationHistory.to(directory.resolve("history.jsonl"));
         var workload = Workload.start(settings, managers, history, System::nanoTime);
@@ -183,8 +194,10 @@ final class Gate {
       try (var door = new FrontDoor(lab, pause)) {
         while (steps.hasNext()) {
           var step = steps.next();
-          inject(
-              lab, step, workload, monitor, step.row().https() ? door.probe(SOON) : mesh, random);
+          var calls = step.row().https() ? door.probe(SOON) : mesh;
+          try (var alerts = new AlertCheck(lab, step.row(), matrix)) {
+            inject(lab, step, workload, monitor, calls, alerts, random);
+          }
         }
       }
       if (crowd) {
@@ -226,7 +239,13 @@ final class Gate {
   }
 
   private void inject(
-      TestLab lab, Step step, Workload workload, TaskMonitor monitor, MeshProbe mesh, Random random)
+      TestLab lab,
+      Step step,
+      Workload workload,
+      TaskMonitor monitor,
+      MeshProbe mesh,
+      AlertCheck alerts,
+      Random random)
       throws IOException {
     var row = step.row();
     var fault = row.findFault().orElseThrow();
@@ -235,11 +254,17 @@ final class Gate {
       matrix.skip(row, unsupported.get());
       return;
     }
-    lab.note("== " + row.name());
+    lab.note("== " + row.name() + (step.checked() ? ", which raises " + row.expects().text() : ""));
     var targets = targets(lab, row, random);
+    if (step.checked()) {
+      alerts.prepare(targets.getFirst());
+    }
     workload.takeLongestGap();
     var began = System.nanoTime();
     var injections = new ArrayList<Injection>();
+    // The probe remembers too few calls for a long hold and the time after it.
+    var calls = new LinkedHashSet<Call>();
+    Duration held;
     try {
       for (var target : targets) {
         injections.add(
@@ -251,7 +276,11 @@ final class Gate {
                     DEADMAN,
                     random)));
       }
-      LockSupport.parkNanos(step.hold().toNanos());
+      var injected = System.nanoTime();
+      alerts.hold(targets.getFirst());
+      LockSupport.parkNanos(injected + step.hold().toNanos() - System.nanoTime());
+      held = Duration.ofNanos(System.nanoTime() - injected);
+      calls.addAll(mesh.since(began));
     } catch (NoTargetException e) {
       lab.note("   " + e.why());
       matrix.skip(row, e.why());
@@ -284,11 +313,12 @@ final class Gate {
       matrix.problem(row, "%d ms without an acknowledged change".formatted(gap.toMillis()));
     }
     var hurt = targets.stream().map(LabNode::name).collect(Collectors.toSet());
-    var requests = Requests.of(mesh.between(began, whole), row.https() ? Set.of() : hurt);
+    calls.addAll(mesh.between(began, whole));
+    var requests = Requests.of(List.copyOf(calls), row.https() ? Set.of() : hurt);
     if (row.https() && !requests.lost().stream().map(Call::node).allMatch(hurt::contains)) {
       matrix.problem(row, "calls were lost through other nodes than " + hurt);
     }
-    matrix.add(row, gap, convergence, requests);
+    matrix.add(row, step.checked() ? held : step.hold(), gap, convergence, requests);
     requests.lost().stream()
         .limit(LOST_CALLS_TOLD_MAX)
         .forEach(call -> lab.note("   lost: " + told(call, began)));
@@ -300,6 +330,7 @@ final class Gate {
                 workload.acknowledged(),
                 requests.lost().size(),
                 requests.calls()));
+    alerts.awaitRecovery(targets.getFirst());
   }
 
   private static String told(Call call, long began) {

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Option;
 
-/// `gate [--short] [--for 2h] [--seed S] [--only REGEX] [--upgrade-to SCRIPT]`: exits with 0 only
-/// if every invariant held under every fault and every sabotage was caught.
+/// `gate [--short] [--for 2h] [--seed S] [--only REGEX] [--problems] [--upgrade-to SCRIPT]`: exits
+/// with 0 only if every invariant held under every fault and every sabotage was caught.
 public final class GateMain {
 
   /// The parsed command line.
@@ -51,6 +51,9 @@ public final class GateMain {
 
     @Option(names = "--only", description = "Only rows that match this regex; no crowd or sabotage")
     @Nullable Pattern only;
+
+    @Option(names = "--problems", description = "Only the injections that check a row's problem")
+    boolean problems;
 
     @Option(names = "--help", usageHelp = true, description = "Print help")
     boolean help;
@@ -103,6 +106,12 @@ public final class GateMain {
           throw new IllegalArgumentException(options.upgrade + " is not a skein script");
         }
         rows.add(Row.upgrade(options.upgrade.toAbsolutePath().toString()));
+      }
+      if (options.problems) {
+        if (options.brief) {
+          throw new IllegalArgumentException("--problems is for the long run: leave out --short");
+        }
+        rows.replaceAll(Row::withoutShortHolds);
       }
       var only = options.only;
       if (only != null) {

@@ -17,9 +17,12 @@ import java.util.function.BooleanSupplier;
 record GatePlan(List<Step> steps) {
 
   /// One injection.
-  record Step(Row row, Duration hold, Map<String, String> options) {}
+  ///
+  /// @param checked whether it lasts beyond `hold`, until its row's [Expectation] is checked
+  record Step(Row row, Duration hold, Map<String, String> options, boolean checked) {}
 
-  /// The plan of a full or short run.
+  /// The plan of a full or short run. Short holds test other things than long ones, so a full run
+  /// adds a checked injection to each row, with its last variant.
   static GatePlan of(List<Row> rows, boolean brief, long seed) {
     var random = new Random(seed);
     var steps = new ArrayList<Step>();
@@ -28,7 +31,11 @@ record GatePlan(List<Step> steps) {
       for (var i = 0; i < count; i++) {
         var spread = row.holdMax().minus(row.holdMin()).toMillis();
         var hold = row.holdMin().plusMillis(spread == 0 ? 0 : random.nextLong(spread));
-        steps.add(new Step(row, hold, row.variants().get(i % row.variants().size())));
+        var options = row.variants().get(i % row.variants().size());
+        steps.add(new Step(row, hold, options, brief && i == 0 && row.isCheckedInShortRun()));
+      }
+      if (!brief) {
+        steps.add(new Step(row, row.holdMin(), row.variants().getLast(), true));
       }
     }
     Collections.shuffle(steps, random);

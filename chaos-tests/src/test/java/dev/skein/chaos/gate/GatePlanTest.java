@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.fault.FaultCatalogue;
 import dev.skein.chaos.gate.GatePlan.Step;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -21,7 +22,8 @@ class GatePlanTest {
     var steps = GatePlan.of(Row.ALL, false, 3).steps();
     assertThat(steps).hasSizeGreaterThanOrEqualTo(100);
     for (var row : Row.ALL) {
-      assertThat(steps).filteredOn(step -> step.row().equals(row)).hasSize(row.count());
+      assertThat(steps).filteredOn(step -> step.row().equals(row)).hasSize(row.count() + 1);
+      assertThat(steps).filteredOn(step -> step.row().equals(row) && step.checked()).hasSize(1);
     }
   }
 
@@ -42,6 +44,22 @@ class GatePlanTest {
   }
 
   @Test
+  void aShortRunChecksTheProblemsOfThreeRows() {
+    assertThat(GatePlan.of(Row.ALL, true, 5).steps())
+        .filteredOn(Step::checked)
+        .extracting(step -> step.row().name())
+        .containsExactlyInAnyOrder("kill the leader", "crash a worker", "a worker's tasks hang");
+  }
+
+  @Test
+  void aLongerHoldAddsToTheBudgetOnlyWhereEachCallIsSlow() {
+    assertThat(Row.ALL)
+        .filteredOn(row -> row.budgets(Duration.ofMinutes(2)) > 1)
+        .extracting(Row::name)
+        .containsExactly("a worker is far away", "HTTPS: every new proxy is killed");
+  }
+
+  @Test
   void theRowsOfTheFrontDoorComeLast() {
     assertThat(GatePlan.of(Row.ALL, true, 5).steps())
         .extracting(step -> step.row().https())
@@ -53,6 +71,7 @@ class GatePlanTest {
   void theVariantsOfARowTakeTurns() {
     var clock = Row.ALL.stream().filter(row -> row.fault().equals("clock.offset")).toList();
     assertThat(GatePlan.of(clock, false, 6).steps())
+        .filteredOn(step -> !step.checked())
         .extracting(Step::options)
         .containsExactlyInAnyOrderElementsOf(clock.getFirst().variants());
   }

@@ -18,6 +18,7 @@ final class Matrix {
     private long calls;
     private long lost;
     private int broken;
+    private String told = "";
   }
 
   private final Map<String, Line> lines = new LinkedHashMap<>();
@@ -35,13 +36,19 @@ final class Matrix {
   /// @param convergence time from the fault's end until all nodes were ready and all tasks ran
   /// @param requests calls made from the fault's beginning until then
   void add(Row row, Duration gap, Duration convergence, Requests requests) {
+    add(row, row.holdMax(), gap, convergence, requests);
+  }
+
+  /// Records a fault that may have been held for longer than its row says.
+  void add(Row row, Duration held, Duration gap, Duration convergence, Requests requests) {
     var kept = requests.lostKept();
-    if (requests.lost().size() - kept > row.lostMax() || kept > row.lostKeptMax()) {
+    var newMax = row.lostMax() * row.budgets(held);
+    var keptMax = row.lostKeptMax() * row.budgets(held);
+    if (requests.lost().size() - kept > newMax || kept > keptMax) {
       var what =
           "%d of %d calls were lost, %d of them over kept connections; it may"
               .concat(" be %d over new and %d over kept ones")
-              .formatted(
-                  requests.lost().size(), requests.calls(), kept, row.lostMax(), row.lostKeptMax());
+              .formatted(requests.lost().size(), requests.calls(), kept, newMax, keptMax);
       problem(row, what);
       overBudget.add(row.name() + ": " + what);
     }
@@ -70,6 +77,11 @@ final class Matrix {
   void problem(Row row, String what) {
     lines.computeIfAbsent(row.name(), name -> new Line()).broken++;
     problems.add(row.name() + ": " + what);
+  }
+
+  /// Records what a channel was told of a fault.
+  void told(Row row, String what) {
+    lines.computeIfAbsent(row.name(), name -> new Line()).told = what;
   }
 
   /// The number of injected faults.
@@ -119,13 +131,19 @@ final class Matrix {
             .toList();
     var text = new StringBuilder();
     text.append(
-        "%-32s %5s  %-10s %14s %18s %14s%n"
+        "%-32s %5s  %-10s %14s %18s %14s  %s%n"
             .formatted(
-                "FAULT", "COUNT", "INVARIANTS", "WORST GAP ms", "CONVERGED IN ms", "LOST CALLS"));
+                "FAULT",
+                "COUNT",
+                "INVARIANTS",
+                "WORST GAP ms",
+                "CONVERGED IN ms",
+                "LOST CALLS",
+                "PROBLEM"));
     lines.forEach(
         (name, line) ->
             text.append(
-                "%-32s %5d  %-10s %14d %18d %14s%n"
+                "%-32s %5d  %-10s %14d %18d %14s  %s%n"
                     .formatted(
                         name,
                         line.count,
@@ -134,7 +152,8 @@ final class Matrix {
                             : unclear.isEmpty() ? "held" : "?",
                         line.gap.toMillis(),
                         line.convergence.toMillis(),
-                        line.lost + "/" + line.calls)));
+                        line.lost + "/" + line.calls,
+                        line.told)));
     skipped.forEach((name, why) -> text.append("%-32s skipped: %s%n".formatted(name, why)));
     if (!unclear.isEmpty()) {
       text.append(

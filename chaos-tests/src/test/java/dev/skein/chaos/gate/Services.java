@@ -15,13 +15,13 @@ final class Services {
   private static final int REPLICAS = 6;
 
   /// The service that probes call, and its port.
-  private static final String PUBLISHED = "called";
+  static final String PUBLISHED = "called";
 
   static final int PORT = 8095;
   private static final int NODE_PORT = 8096;
 
   /// A service for the fault that takes all connections of a port.
-  private static final String CROWDED = "crowded";
+  static final String CROWDED = "crowded";
 
   static final int CROWDED_PORT = 8097;
 
@@ -52,6 +52,14 @@ final class Services {
     }
   }
 
+  /// Replaces the services' tasks with tasks that have no history of crashes.
+  static void renew(Lab lab, Duration within) throws IOException {
+    for (var service : List.of(STEADY, PUBLISHED, CROWDED)) {
+      lab.skein("service update --force --quiet --update-monitor 1s", service);
+      lab.await(ClusterCondition.converged(service), within);
+    }
+  }
+
   /// One replica on each worker and none on managers: faults of managers take none away, and faults
   /// of a worker leave at least one. Each replica also has a port of its own node, which the
   /// managers report. A stopped replica has time to send callers with kept connections elsewhere.
@@ -68,7 +76,8 @@ final class Services {
                  "StopGracePeriod": 3000000000,
                  "Healthcheck": {
                    "Test": ["HTTP", "/health"],
-                   "Interval": 1000000000, "Timeout": 1000000000, "Retries": 2}},
+                   "Interval": 1000000000, "Timeout": 1000000000, "Retries": 2,
+                   "StartPeriod": 60000000000, "StartInterval": 1000000000}},
                "Placement": {"Constraints": ["node.role==worker"], "MaxReplicas": 1},
                "RestartPolicy": {"Delay": 0}},
              "Mode": {"Replicated": {"Replicas": %d}},

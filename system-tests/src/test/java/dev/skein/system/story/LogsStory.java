@@ -7,10 +7,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testing.Rsyslog;
+import java.nio.file.Path;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
 
 /// The logs of tasks that are gone. The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -67,8 +69,8 @@ abstract class LogsStory {
 
   @Test
   @Order(3)
-  void aReceiverThatIsDownIsAProblemAndGetsTheLinesLater() throws Exception {
-    try (var rsyslog = new Rsyslog(CLUSTER.directory().resolve("rsyslog"), true)) {
+  void aReceiverThatIsDownIsAProblemAndGetsTheLinesLater(@TempDir Path directory) throws Exception {
+    try (var rsyslog = new Rsyslog(directory, true)) {
       var receiver = "tls://127.0.0.1:" + rsyslog.port();
       assertThat(cli.fails(words("swarm update --log-forward logs:514")))
           .contains("tcp://HOST:PORT");

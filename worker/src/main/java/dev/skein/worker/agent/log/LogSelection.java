@@ -65,6 +65,9 @@ final class LogSelection {
     var chosen = options.once(tail);
     if (tail > 0 || options.follow()) {
       try (var reader = log.open().read(chosen)) {
+        if (isKept && tail > 0 && reader.tailLines() == 0 && options.offsets().isEmpty()) {
+          return null;
+        }
         chosen = chosen.from(reader.starts());
         tails.merge(replica, isKept ? reader.tailLines() : 0, Integer::sum);
       }

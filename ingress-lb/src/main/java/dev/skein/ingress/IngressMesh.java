@@ -1,6 +1,6 @@
 package dev.skein.ingress;
 
-import dev.skein.ingress.process.ProxySupervisor;
+import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.RoutingUpdate;
 import java.util.Optional;
@@ -40,7 +40,7 @@ public interface IngressMesh extends AutoCloseable {
   ProxyStats httpStats();
 
   /// Why the HTTP proxy does not serve, if it is needed.
-  Optional<ProxySupervisor.Outage> proxyOutage();
+  Optional<ProxyOutage> proxyOutage();
 
   /// Which ports of the last table are bound now.
   MeshStatus status();

@@ -6,7 +6,6 @@ import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
-import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Networks;
 import dev.skein.overlay.HostTaskNetwork;
@@ -78,9 +77,6 @@ public final class WorkerNode implements AutoCloseable {
 
   /// How often the node's description is updated: processors and memory can change at run time.
   static final Duration DESCRIBE_PERIOD = Duration.ofSeconds(30);
-
-  /// How long the HTTP proxy may take to start before the managers count that as a problem.
-  private static final Duration PROXY_START = Duration.ofSeconds(20);
 
   private static final Duration TAKEOVER_PATIENCE = Duration.ofMinutes(1);
   static final String JOURNAL = "journal";
@@ -326,17 +322,12 @@ public final class WorkerNode implements AutoCloseable {
 
   private synchronized void noteUnserved() {
     var now = mesh.status().failed().keySet();
-    var outage = mesh.proxyOutage().map(WorkerNode::described);
+    var outage = mesh.proxyOutage();
     if (!now.equals(unserved) || !outage.equals(proxyOutage)) {
       unserved = now;
       proxyOutage = outage;
       describeAnew();
     }
-  }
-
-  private static ProxyOutage described(ProxySupervisor.Outage outage) {
-    var isOverdue = outage.lasted().compareTo(PROXY_START) >= 0;
-    return ProxyOutage.newBuilder().setReason(outage.cause()).setOverdue(isOverdue).build();
   }
 
   private boolean isMeshPort(int port) {

@@ -9,11 +9,11 @@ import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
-import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.RoutingUpdate;
 import java.io.IOException;
@@ -284,7 +284,7 @@ public final class KernelMesh implements IngressMesh {
   }
 
   @Override
-  public Optional<ProxySupervisor.Outage> proxyOutage() {
+  public Optional<ProxyOutage> proxyOutage() {
     return proxy.proxyOutage();
   }
 

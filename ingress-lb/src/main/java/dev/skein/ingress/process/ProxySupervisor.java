@@ -6,6 +6,7 @@ import dev.skein.proto.v1.LostNodes;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.ProxyOrder;
+import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.ProxyReport;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.ProxyUpdate;
@@ -39,6 +40,9 @@ public final class ProxySupervisor {
   private static final Logger log = LoggerFactory.getLogger(ProxySupervisor.class);
   static final Duration TICK = Duration.ofSeconds(1);
   private static final Duration PATIENCE = Duration.ofSeconds(2);
+
+  /// An outage is overdue when it has lasted this long, also through a series of failed starts.
+  private static final int START_TICKS = 20;
 
   /// The longest pause between two starts. A proxy that lives this long ends a series of crashes.
   private static final int CALM_TICKS = 30;
@@ -79,12 +83,6 @@ public final class ProxySupervisor {
   private @Nullable String failure;
   private int unservedTicks;
   private boolean closed;
-
-  /// A time in which no proxy serves, although the node has a route or an HTTP port.
-  ///
-  /// @param cause a clause for users, such as "the HTTP proxy is still starting"
-  /// @param lasted in whole seconds; it goes on through a series of failed starts
-  public record Outage(String cause, Duration lasted) {}
 
   /// Begins to adopt the proxies that run. The listeners are those of `IngressMesh`.
   ///
@@ -251,7 +249,7 @@ public final class ProxySupervisor {
   }
 
   /// Returns why no proxy serves, if one is needed. An ordinary start is an outage of seconds.
-  public synchronized Optional<Outage> outage() {
+  public synchronized Optional<ProxyOutage> outage() {
     var active = links.stream().filter(link -> !link.retiring).toList();
     if (lent.isEmpty() || active.stream().anyMatch(link -> link.serving && !link.isSilent())) {
       return Optional.empty();
@@ -260,7 +258,8 @@ public final class ProxySupervisor {
         active.stream().anyMatch(link -> link.serving)
             ? "the HTTP proxy does not answer"
             : Objects.requireNonNullElse(failure(), "the HTTP proxy is still starting");
-    return Optional.of(new Outage(cause, TICK.multipliedBy(unservedTicks)));
+    var overdue = unservedTicks >= START_TICKS;
+    return Optional.of(ProxyOutage.newBuilder().setReason(cause).setOverdue(overdue).build());
   }
 
   /// The counters of all proxies since this daemon started.

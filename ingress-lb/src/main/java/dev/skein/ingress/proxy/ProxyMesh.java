@@ -12,6 +12,7 @@ import dev.skein.ingress.process.ProxyCommand;
 import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.proto.v1.HttpCounters;
+import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.RoutingUpdate;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -173,7 +174,7 @@ public final class ProxyMesh implements IngressMesh {
   }
 
   @Override
-  public Optional<ProxySupervisor.Outage> proxyOutage() {
+  public Optional<ProxyOutage> proxyOutage() {
     return proxies.outage();
   }
 

@@ -285,7 +285,7 @@ class ProxyProcessTest {
     mesh.apply(table(last));
     var served = mesh.route(RoutingUpdate.getDefaultInstance());
     Await.until("the silence is reported", () -> mesh.proxyOutage().isPresent());
-    assertThat(mesh.proxyOutage().orElseThrow().cause()).contains("does not answer");
+    assertThat(mesh.proxyOutage().orElseThrow().getReason()).contains("does not answer");
     assertThat(served).isNotDone();
 
     Signals.send(proxy, Signal.CONT);
@@ -305,7 +305,7 @@ class ProxyProcessTest {
     assertThat(proxies()).isEmpty();
     var starting = directory.withStarting();
     assertThat(starting).hasSize(1);
-    assertThat(mesh.proxyOutage().orElseThrow().cause()).contains("still starting");
+    assertThat(mesh.proxyOutage().orElseThrow().getReason()).contains("still starting");
 
     directory.endAll();
     assertThat(ProcFs.alive(starting.getFirst())).isFalse();
@@ -321,7 +321,7 @@ class ProxyProcessTest {
       assertThat(mesh.status().failed().values())
           .anyMatch(why -> why.contains("skein swarm update --http-port"))
           .anyMatch(why -> why.contains("keeps ending") && why.contains("NoSuchOption"));
-      assertThat(mesh.proxyOutage().orElseThrow().cause()).contains("NoSuchOption");
+      assertThat(mesh.proxyOutage().orElseThrow().getReason()).contains("NoSuchOption");
     }
   }
 

@@ -49,7 +49,7 @@ final class AlertPolicy {
   /// Looks at the list, and returns the status with all that is due added to its pending message.
   /// The status is unchanged if nothing is due, and the caller may discard the result.
   ///
-  /// @param problems with their causes first
+  /// @param problems with their causes first; a cause follows from no other problem
   /// @param blank makes an empty message with a new id
   AlertChannelStatus next(
       AlertChannelStatus status,
@@ -61,13 +61,24 @@ final class AlertPolicy {
     status.getToldList().stream()
         .filter(it -> !it.hasEndedAt() || !isForgotten(it, wall))
         .forEach(it -> told.put(it.getProblem().getId(), it));
-    var present = problems.stream().map(Problem::getId).collect(Collectors.toSet());
+    var present = ids(problems);
     var causes = problems.stream().filter(it -> !present.contains(it.getCausedBy())).toList();
     var missed = new HashSet<>(told.keySet());
     missed.removeAll(present);
     sightings.see(causes, missed, steady, wall);
 
-    var unknown = causes.stream().filter(it -> isNews(it, told, wall)).toList();
+    var unmuted =
+        problems.stream().filter(it -> !Times.instant(it.getMutedUntil()).isAfter(wall)).toList();
+    // A degraded service fails once its route gives no answer.
+    var failing =
+        unmuted.stream()
+            .filter(it -> it.getCondition() == Condition.CONDITION_FAILING)
+            .map(it -> present.contains(it.getCausedBy()) ? it.getCausedBy() : it.getId())
+            .collect(Collectors.toSet());
+    var unknown =
+        unmuted.stream()
+            .filter(it -> !present.contains(it.getCausedBy()) && isNews(it, told, failing))
+            .toList();
     var ended = told.values().stream().filter(this::hasEnded).toList();
     if (ended.isEmpty()
         && unknown.stream().noneMatch(it -> sightings.hasLasted(it.getId(), after))) {
@@ -80,11 +91,15 @@ final class AlertPolicy {
             unknown.stream()
                 .filter(it -> sightings.hasLasted(it.getId(), after.dividedBy(2)))
                 .toList(),
-            told);
+            told,
+            failing);
     if (begun.isEmpty() && recovered.isEmpty()) {
       return status;
     }
-    var message = merged(blank.get(), status.getPending(), following(begun, problems), recovered);
+    var begunIds = ids(begun);
+    var followers = unmuted.stream().filter(it -> begunIds.contains(it.getCausedBy()));
+    var listed = Stream.concat(begun.stream(), followers).toList();
+    var message = merged(blank.get(), status.getPending(), listed, recovered);
     return status.toBuilder().clearTold().addAllTold(told.values()).setPending(message).build();
   }
 
@@ -93,14 +108,12 @@ final class AlertPolicy {
   }
 
   /// A problem that the channel knows is news again only if it has become a failure.
-  private static boolean isNews(Problem problem, Map<String, ToldProblem> told, Instant wall) {
-    if (Times.instant(problem.getMutedUntil()).isAfter(wall)) {
-      return false;
-    }
+  private static boolean isNews(
+      Problem problem, Map<String, ToldProblem> told, Set<String> failing) {
     var entry = told.get(problem.getId());
     return entry == null
         || entry.hasEndedAt()
-        || (problem.getCondition() == Condition.CONDITION_FAILING
+        || (failing.contains(problem.getId())
             && entry.getProblem().getCondition() != Condition.CONDITION_FAILING);
   }
 
@@ -130,13 +143,17 @@ final class AlertPolicy {
   }
 
   /// Records the problems as told, and returns those that had room. The others wait for room.
-  private static List<Problem> remember(List<Problem> problems, Map<String, ToldProblem> told) {
+  private static List<Problem> remember(
+      List<Problem> problems, Map<String, ToldProblem> told, Set<String> failing) {
     var bytes = told.values().stream().mapToInt(ToldProblem::getSerializedSize).sum();
     var remembered = new ArrayList<Problem>();
     for (var problem : problems) {
       var brief = problem.toBuilder().clearText().clearRepair().clearMutedUntil();
       if (told.size() >= CAUSES_MAX) {
-        brief.setCause(problem.getId());
+        brief.clearCause();
+      }
+      if (failing.contains(problem.getId())) {
+        brief.setCondition(Condition.CONDITION_FAILING);
       }
       var entry = ToldProblem.newBuilder().setProblem(brief);
       var earlier = told.get(problem.getId());
@@ -150,18 +167,6 @@ final class AlertPolicy {
       }
     }
     return remembered;
-  }
-
-  /// Returns the causes, and after them all problems that follow from them.
-  private static List<Problem> following(List<Problem> causes, List<Problem> all) {
-    var listed = new ArrayList<Problem>();
-    var level = causes;
-    while (!level.isEmpty() && listed.size() < all.size()) {
-      listed.addAll(level);
-      var ids = ids(level);
-      level = all.stream().filter(it -> ids.contains(it.getCausedBy())).toList();
-    }
-    return listed;
   }
 
   /// A message that could not be sent takes up the news, so an outage of a receiver loses nothing.

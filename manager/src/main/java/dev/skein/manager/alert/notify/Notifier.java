@@ -8,7 +8,6 @@ import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.AlertMessage;
-import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import io.grpc.StatusException;
 import java.time.Duration;
@@ -20,7 +19,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -72,12 +70,14 @@ public final class Notifier extends LeaderThread {
   void round(Map<String, Served> served) throws InterruptedException {
     var channels = source.channels();
     served.keySet().retainAll(channels.stream().map(AlertChannel::getId).toList());
-    var problems = channels.isEmpty() ? null : source.problems();
     for (var channel : channels) {
       try {
-        served.computeIfAbsent(channel.getId(), _ -> new Served(channel)).step(channel, problems);
+        served.computeIfAbsent(channel.getId(), _ -> new Served(channel)).step(channel);
       } catch (StatusException e) {
         LOG.debug("channel {} waits for the next round: {}", channel.getId(), e.getMessage());
+      } catch (RuntimeException bug) {
+        // Nobody would hear of a notifier that has ended.
+        LOG.error("channel {} waits for the next round", channel.getId(), bug);
       }
     }
   }
@@ -99,11 +99,10 @@ public final class Notifier extends LeaderThread {
           isHeartbeat(channel) ? HEARTBEAT_PERIOD : Collections.min(List.of(after, SPACING_MAX));
     }
 
-    private void step(AlertChannel channel, @Nullable List<Problem> problems)
-        throws StatusException, InterruptedException {
+    private void step(AlertChannel channel) throws StatusException, InterruptedException {
       var now = steadyClock.instant();
       var status = channel.getStatus();
-      var due = due(channel, problems, now);
+      var due = due(channel, now);
       var outcome = delivery.outcome(status, clock.instant());
       if (outcome != null) {
         if (!outcome.equals(status)) {
@@ -126,14 +125,14 @@ public final class Notifier extends LeaderThread {
     }
 
     /// A heartbeat is a message without contents. Storing it proves that there is a quorum.
-    private AlertChannelStatus due(
-        AlertChannel channel, @Nullable List<Problem> problems, Instant now) {
+    private AlertChannelStatus due(AlertChannel channel, Instant now) {
       var status = channel.getStatus();
       if (isHeartbeat(channel)) {
         return now.isBefore(quietUntil)
             ? status
             : status.toBuilder().setPending(blank.get()).build();
       }
+      var problems = source.problems();
       if (problems == null) {
         return status;
       }

@@ -121,8 +121,7 @@ final class AlertText {
       text += ", after " + length(end.getSeconds() - problem.getSince().getSeconds());
     }
     var cause = problem.getCause();
-    var saysMore = !cause.isEmpty() && !cause.equals(problem.getId());
-    return saysMore ? text + "\nThe problem was: " + UserText.oneLine(cause) : text;
+    return cause.isEmpty() ? text : text + "\nThe problem was: " + UserText.oneLine(cause);
   }
 
   private static String length(long seconds) {

@@ -2,6 +2,7 @@ package dev.skein.manager.alert.notify;
 
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPLICAS_FAILING;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_ROUTE_UNANSWERED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.problem.state.Problems;
@@ -153,6 +154,27 @@ class AlertPolicyTest {
       pass(60, failing);
     }
     assertThat(messages()).containsExactly("+web", "+web");
+  }
+
+  @Test
+  void aDegradedServiceWhoseRouteBeginsToFailIsToldOnceMore() {
+    var web = service("web", "");
+    var route =
+        Problems.failing(PROBLEM_TYPE_ROUTE_UNANSWERED, "route", "a.test", "No answer.", "Look.")
+            .setCausedBy(web.getId())
+            .build();
+    for (var i = 0; i < 10; i++) {
+      pass(60, web);
+      pass(60, web, route);
+    }
+    assertThat(messages()).containsExactly("+web", "+web+a.test");
+  }
+
+  @Test
+  void aMutedProblemIsLeftOutOfTheMessageOfItsCause() {
+    var muted = service("db", node("w1").getId()).toBuilder();
+    pass(60, node("w1"), muted.setMutedUntil(Times.timestamp(START.plusSeconds(600))).build());
+    assertThat(messages()).containsExactly("+w1");
   }
 
   @Test

@@ -41,6 +41,7 @@ class NotifierTest {
   private List<Problem> problems = List.of();
   private boolean hasQuorum = true;
   private boolean hangs;
+  private boolean hasBug;
   private String refusing = "";
   private int messages;
   private Notifier notifier;
@@ -54,6 +55,9 @@ class NotifierTest {
 
     @Override
     public List<Problem> problems() {
+      if (hasBug) {
+        throw new IllegalStateException("a bug");
+      }
       var all = new ArrayList<>(problems);
       all.addAll(ChannelProblems.of(new Observation(store.state(), Map.of(), List.of(), now)));
       return all;
@@ -171,6 +175,17 @@ class NotifierTest {
     pass(120);
     assertThat(told("broken")).containsExactly("+node-down/w1", "-node-down/w1");
     assertThat(told("ops")).endsWith("-node-down/w1", "-channel-failing/broken");
+  }
+
+  @Test
+  void aRoundThatThrowsEndsNoNotifications() throws Exception {
+    add("ops", AlertFormat.ALERT_FORMAT_JSON);
+    problems = List.of(DOWN);
+    hasBug = true;
+    pass(1);
+    hasBug = false;
+    pass(40);
+    assertThat(told("ops")).containsExactly("+node-down/w1");
   }
 
   @Test

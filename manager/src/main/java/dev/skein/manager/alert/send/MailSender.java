@@ -6,6 +6,7 @@ import dev.skein.proto.v1.AlertMessage;
 import jakarta.mail.AuthenticationFailedException;
 import jakarta.mail.Message.RecipientType;
 import jakarta.mail.MessagingException;
+import jakarta.mail.SendFailedException;
 import jakarta.mail.Session;
 import jakarta.mail.internet.MimeMessage;
 import java.io.IOException;
@@ -18,10 +19,14 @@ import javax.net.ssl.SSLContext;
 import org.eclipse.angus.mail.smtp.SMTPAddressFailedException;
 import org.eclipse.angus.mail.smtp.SMTPTransport;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Sends one plain-text mail. Only this class loads the mail library. The caller bounds the time,
 /// by an interrupt.
 final class MailSender extends SMTPTransport {
+  private static final Logger LOG = LoggerFactory.getLogger(MailSender.class);
+
   /// A reply's code, with its enhanced code of RFC 3463.
   private static final Pattern REFUSAL = Pattern.compile("[45]\\d\\d([ -][45](\\.\\d{1,3}){2})?");
 
@@ -43,6 +48,8 @@ final class MailSender extends SMTPTransport {
       properties.put("mail.smtp.ssl.socketFactory", tls.getSocketFactory());
       properties.put("mail.smtp.ssl.checkserveridentity", true);
       properties.put("mail.smtp.quitwait", false);
+      // A closed mailbox must not silence the others, but a test reports it.
+      properties.put("mail.smtp.sendpartial", !message.getTest());
       new MailSender(Session.getInstance(properties), settings)
           .deliver(settings.tls() == Tls.IMPLICIT ? socket.secured(tls) : socket, message);
     }
@@ -54,13 +61,21 @@ final class MailSender extends SMTPTransport {
       connect(socket);
       sendMessage(mail, mail.getAllRecipients());
     } catch (MessagingException e) {
-      throw failure(e);
+      if (!(e instanceof SendFailedException partly && hasReachedSome(partly))) {
+        throw failure(e);
+      }
+      LOG.warn("{} refuses some recipients of a notification", settings.host());
     }
     try {
       close();
     } catch (MessagingException e) {
       // The server has taken the message, so it must not be sent again.
     }
+  }
+
+  private static boolean hasReachedSome(SendFailedException failure) {
+    var reached = failure.getValidSentAddresses();
+    return reached != null && reached.length > 0;
   }
 
   /// The library has no call that takes both a socket and a login.
@@ -99,7 +114,10 @@ final class MailSender extends SMTPTransport {
     if (String.valueOf(thrown.getMessage()).startsWith("STARTTLS is required")) {
       return new SendFailure("the mail server offers no STARTTLS, so the password was not sent");
     }
-    var refusal = REFUSAL.matcher(String.valueOf(getLastServerResponse()));
+    // The server may have taken further recipients after the one that it refused.
+    var recipient = thrown.getNextException() instanceof SMTPAddressFailedException it ? it : null;
+    var reply = recipient != null ? recipient.getMessage() : getLastServerResponse();
+    var refusal = REFUSAL.matcher(String.valueOf(reply));
     if (!refusal.lookingAt()) {
       return SendFailure.of(thrown);
     }
@@ -108,9 +126,7 @@ final class MailSender extends SMTPTransport {
             ? "the login"
             : refusal.group().startsWith("530")
                 ? "mail without a login or without TLS"
-                : thrown.getNextException() instanceof SMTPAddressFailedException
-                    ? "a recipient"
-                    : "the sender or the message";
+                : recipient != null ? "a recipient" : "the sender or the message";
     return new SendFailure("the mail server refuses %s (%s)".formatted(refused, refusal.group()));
   }
 }

@@ -156,7 +156,7 @@ class RealReceiversTest {
         .isThrownBy(() -> mail(sender, scheme + "://localhost", "a@example.com"))
         .withMessageStartingWith("the mail server refuses mail without a login or without TLS");
     assertThatIOException()
-        .isThrownBy(() -> mail(sender, right, "a@example.com,b@example.org"))
+        .isThrownBy(() -> mail(sender, right, "b@example.org"))
         .withMessageStartingWith("the mail server refuses a recipient");
     mail(sender, right, "a@example.com,b@example.com");
 
@@ -169,6 +169,21 @@ class RealReceiversTest {
     assertThat(mail.get("HTML").getAsString()).isEmpty();
     assertThat(mail.getAsJsonArray("To")).hasSize(2);
     assertThat(mail.getAsJsonArray("Bcc")).isEmpty();
+  }
+
+  @Test
+  void aRefusedRecipientFailsATestButSilencesNoOther() throws Exception {
+    startMailpit("");
+    var url = "smtp://127.0.0.1:%d?from=a@b&to=gone@example.org,a@example.com".formatted(port);
+    var channel = channel(url, ALERT_FORMAT_MAIL);
+
+    assertThatIOException()
+        .isThrownBy(() -> sender.send(channel, message().setTest(true).build()))
+        .withMessageStartingWith("the mail server refuses a recipient");
+    sender.send(channel, MESSAGE);
+
+    assertThat(json(get("/api/v1/messages")).get("total").getAsInt()).isEqualTo(1);
+    assertThat(json(get("/api/v1/message/latest")).get("Subject").getAsString()).isEqualTo(TITLE);
   }
 
   @Test

@@ -119,7 +119,6 @@ final class AccessStoryTest {
           Map.entry("skein.v1.Holders/ListHoldings", MEMBERS),
           Map.entry("skein.v1.Holders/ReportHolding", MEMBERS),
           Map.entry("skein.v1.Alerts/AddChannel", MANAGERS),
-          Map.entry("skein.v1.Alerts/RemoveChannel", MANAGERS),
           Map.entry("skein.v1.Alerts/Test", MANAGERS),
           Map.entry("skein.v1.Alerts/Mute", MANAGERS),
           Map.entry("skein.v1.Alerts/Unmute", MANAGERS),

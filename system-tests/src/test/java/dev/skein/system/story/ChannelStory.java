@@ -83,7 +83,7 @@ abstract class ChannelStory {
     var cli = CLUSTER.leader().cli();
 
     assertThat(cli.run(words("alert mute node-dwon --for 3650d")).ok().err())
-        .contains("node-dwon matches no problem now: did you mean node-down?");
+        .contains("node-dwon matches no problem now");
     assertThat(cli.fails("alert", "mute", "")).contains("empty");
     assertThat(cli.ok("alert", "mute")).startsWith("Muted all problems until ");
     assertThat(cli.ok("alert", "mutes")).contains("node-dwon", "all problems");

@@ -18,7 +18,6 @@ import dev.skein.proto.v1.AlertsGrpc;
 import dev.skein.proto.v1.MuteList;
 import dev.skein.proto.v1.MuteRequest;
 import dev.skein.proto.v1.MuteResponse;
-import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.UnmuteRequest;
 import dev.skein.state.Kinds;
 import io.grpc.StatusException;
@@ -42,8 +41,7 @@ public record ChannelEndpoints(ControlClient control) {
             .answers(ReplyFormat.created(AddedChannel.class), this::add)
             .needsNewLeader(TOO_OLD),
         operation("DELETE /skein/v1/alerts/channels/{id}", "channel.remove", ADMIN)
-            .answersEmpty(204, this::remove)
-            .needsNewLeader(TOO_OLD),
+            .answersEmpty(204, channels::remove),
         operation("POST /skein/v1/alerts/test", "alert.test", ADMIN)
             .takes(AlertTestRequest.class)
             .answers(
@@ -72,11 +70,6 @@ public record ChannelEndpoints(ControlClient control) {
     var added = alerts().addChannel(request.body());
     request.answerAt(added.getIndex());
     return added;
-  }
-
-  private void remove(ApiRequest<?> request) throws StatusException {
-    var removal = RemoveObjectRequest.newBuilder().setRef(request.parameter("id")).build();
-    request.answerAt(alerts().removeChannel(removal).getIndex());
   }
 
   private static MuteResponse at(ApiRequest<?> request, MuteResponse response) {

@@ -8,11 +8,9 @@ import dev.skein.manager.alert.send.AlertMessages;
 import dev.skein.manager.alert.send.AlertSender;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.Times;
-import dev.skein.model.TypoSuggestion;
 import dev.skein.proto.v1.AddChannelRequest;
 import dev.skein.proto.v1.AddedChannel;
 import dev.skein.proto.v1.AlertChannelSpec;
@@ -28,9 +26,6 @@ import dev.skein.proto.v1.MuteRequest;
 import dev.skein.proto.v1.MuteResponse;
 import dev.skein.proto.v1.MuteSummary;
 import dev.skein.proto.v1.Problem;
-import dev.skein.proto.v1.ProblemType;
-import dev.skein.proto.v1.RemoveObjectRequest;
-import dev.skein.proto.v1.RemoveObjectResponse;
 import dev.skein.proto.v1.UnmuteRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
@@ -49,7 +44,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.function.Supplier;
 
-/// Adds, removes and tests channels, and keeps the mutes, on the leader. Thread-safe.
+/// Adds and tests channels, and keeps the mutes, on the leader. Thread-safe.
 public final class AlertService extends AlertsGrpc.AlertsImplBase {
   private static final int MATCHES_SHOWN = 10;
 
@@ -103,18 +98,6 @@ public final class AlertService extends AlertsGrpc.AlertsImplBase {
               .setIndex(done.index())
               .build();
         });
-  }
-
-  @Override
-  public void removeChannel(
-      RemoveObjectRequest request, StreamObserver<RemoveObjectResponse> observer) {
-    var removal =
-        new Mutation.RemoveObject(
-            request.toBuilder().setKindValue(Kinds.ALERT_CHANNEL.number()).build());
-    UnaryResponse.to(
-        observer,
-        () ->
-            RemoveObjectResponse.newBuilder().setIndex(mutations.commit(removal).index()).build());
   }
 
   @Override
@@ -176,32 +159,11 @@ public final class AlertService extends AlertsGrpc.AlertsImplBase {
 
   private MuteResponse commit(ChangeMute change) throws StatusException, InterruptedException {
     var response = MuteResponse.newBuilder().setIndex(mutations.commit(change).index());
-    var present = problems.get();
-    response.setMute(summary(change.mute(), present));
-    var subject = change.subject();
-    if (change.duration() != null
-        && !subject.isEmpty()
-        && response.getMute().getMatchCount() == 0) {
-      var nearest = TypoSuggestion.nearest(subject, subjects(present));
-      var isTypo = nearest != null && !nearest.equalsIgnoreCase(subject);
-      response.addWarnings(
-          "%s matches no problem now%s"
-              .formatted(subject, isTypo ? ": did you mean " + nearest + "?" : ""));
+    var mute = summary(change.mute(), problems.get());
+    if (change.duration() != null && !change.subject().isEmpty() && mute.getMatchCount() == 0) {
+      response.addWarnings(change.subject() + " matches no problem now");
     }
-    return response.build();
-  }
-
-  /// Returns the subjects that a user may have meant.
-  private static List<String> subjects(List<Problem> present) {
-    var subjects = new ArrayList<String>();
-    present.forEach(problem -> subjects.addAll(AlertMutes.subjects(problem)));
-    subjects.removeIf(String::isEmpty);
-    for (var type : ProblemType.values()) {
-      if (type != ProblemType.UNRECOGNIZED && type != ProblemType.PROBLEM_TYPE_UNSPECIFIED) {
-        subjects.add(Problems.word(type));
-      }
-    }
-    return subjects;
+    return response.setMute(mute).build();
   }
 
   @Override

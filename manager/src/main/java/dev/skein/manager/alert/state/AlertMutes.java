@@ -7,6 +7,7 @@ import dev.skein.proto.v1.Problem;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// The mutes of a cluster, and the problems that they match.
 public final class AlertMutes {
@@ -22,14 +23,11 @@ public final class AlertMutes {
             .toList();
   }
 
+  /// A subject is a problem's id, its type, its object or its service.
   public static boolean matches(AlertMute mute, Problem problem) {
+    var type = Problems.word(problem.getType());
     return mute.getSubject().isEmpty()
-        || subjects(problem).stream().anyMatch(mute.getSubject()::equalsIgnoreCase);
-  }
-
-  /// Returns the subjects that match a problem: its id, its type, its object and its service.
-  public static List<String> subjects(Problem problem) {
-    return List.of(
-        problem.getId(), Problems.word(problem.getType()), problem.getName(), problem.getService());
+        || Stream.of(problem.getId(), type, problem.getName(), problem.getService())
+            .anyMatch(mute.getSubject()::equalsIgnoreCase);
   }
 }

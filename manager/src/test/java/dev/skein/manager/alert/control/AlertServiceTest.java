@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.Empty;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
@@ -66,10 +68,12 @@ class AlertServiceTest {
   private final CountDownLatch sending = new CountDownLatch(2);
   private Instant now = Instant.parse("2030-01-01T00:00:00Z");
   private UserRole role = UserRole.USER_ROLE_ADMIN;
+  private final MutationExecutor mutations =
+      new MutationExecutor(store, new Admission(List::of, random), () -> now, Runnable::run);
   private final AlertService service =
       new AlertService(
           store,
-          new MutationExecutor(store, new Admission(List::of, random), () -> now, Runnable::run),
+          mutations,
           (channel, _) -> {
             sending.countDown();
             sending.await();
@@ -118,6 +122,17 @@ class AlertServiceTest {
     return call(service::addChannel, request.build());
   }
 
+  private void remove(String name) {
+    this.<RemoveObjectRequest, Long>call(
+        (request, observer) ->
+            UnaryResponse.to(
+                observer, () -> mutations.commit(new Mutation.RemoveObject(request)).index()),
+        RemoveObjectRequest.newBuilder()
+            .setKind(ObjectKind.OBJECT_KIND_ALERT_CHANNEL)
+            .setRef(name)
+            .build());
+  }
+
   private MuteResponse mute(String subject, Duration duration) {
     var request = MuteRequest.newBuilder().setSubject(subject).setDuration(Times.proto(duration));
     return call(service::mute, request.build());
@@ -146,7 +161,7 @@ class AlertServiceTest {
       var failing = stored("phone").toBuilder();
       failing.getStatusBuilder().setError("refused");
       store.commit(ChangeSets.of(now, ChangeSets.update(Kinds.ALERT_CHANNEL, failing.build())));
-      call(service::removeChannel, RemoveObjectRequest.newBuilder().setRef("phone").build());
+      remove("phone");
 
       var actions = new ArrayList<String>();
       while (!actions.contains("remove")) {
@@ -194,8 +209,7 @@ class AlertServiceTest {
     assertThatThrownBy(() -> mute("", Duration.ofDays(1)))
         .hasMessageContaining("permission denied");
     assertThatThrownBy(this::testAll).hasMessageContaining("permission denied");
-    assertThatThrownBy(
-        () -> call(service::removeChannel, RemoveObjectRequest.newBuilder().setRef("a").build()));
+    assertThatThrownBy(() -> remove("a")).hasMessageContaining("permission denied");
     assertThat(stored("a")).isNotNull();
   }
 

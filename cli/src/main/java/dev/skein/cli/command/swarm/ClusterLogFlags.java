@@ -2,7 +2,6 @@ package dev.skein.cli.command.swarm;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.command.route.ClusterRoutingFlags;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.model.GoDuration;
@@ -38,8 +37,10 @@ final class ClusterLogFlags {
 
   /// Applies the options to the swarm's spec.
   static void apply(JsonObject spec, Arguments arguments) {
-    if (arguments.has("log-forward") && !arguments.text("log-forward", "").startsWith("tls:")) {
-      Json.object(spec, "Logs").remove("ForwardCA");
+    if (arguments.has("log-forward")
+        && !arguments.text("log-forward", "").startsWith("tls:")
+        && spec.get("Logs") instanceof JsonObject logs) {
+      logs.remove("ForwardCA");
     }
     arguments.copy("log-keep-for", spec, "Logs.KeepFor");
     arguments.copy("log-keep-size", spec, "Logs.KeepBytes");

@@ -135,7 +135,7 @@ class RouteDeploymentTest extends StackWorld {
     start();
     probed(result(ROUTE_PROBE_RESULT_REFUSES));
     world.passWorking(ofSeconds(6));
-    assertThat(world.running("client")).hasSize(1);
+    assertThat(world.running(service("client").getId())).hasSize(1);
   }
 
   @Test
@@ -183,7 +183,7 @@ class RouteDeploymentTest extends StackWorld {
       world.fail(task("web")).pass(ofSeconds(6));
     }
     assertThat(problems()).map(Problem::getCausedBy).containsExactly("replicas-failing/web");
-    world.scale("web", 0).work();
+    world.scale(service("web").getId(), 0).work();
     assertThat(problems()).isEmpty();
   }
 }

@@ -81,7 +81,7 @@ class RouteDeploymentTest extends StackWorld {
     assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
     assertThat(message()).startsWith("route shop.test does not answer: Replica web.1 refuses");
     assertThat(problems()).map(Problem::getId).containsExactly("route-unanswered/shop.test");
-    assertThat(problems().getFirst().getRepair()).contains("--route-add shop.test:80 web");
+    assertThat(problems().getFirst().getRepair()).contains("--route-add shop.test:80,tls=off web");
   }
 
   @Test
@@ -116,7 +116,7 @@ class RouteDeploymentTest extends StackWorld {
     probed(result(ROUTE_PROBE_RESULT_OTHER_PROTOCOL));
     world.pass(ofSeconds(5));
     assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
-    assertThat(message()).contains("speaks TLS on port 8080", "shop.test:8080,tls=passthrough");
+    assertThat(message()).contains("speaks TLS on port 8080", "tls=passthrough");
   }
 
   @Test

@@ -113,6 +113,7 @@ public final class Redaction {
           Node manager_problem
           NodeStatus message
           Problem text cause repair
+          ProxyOutage reason
           Rearrangement message
           StackRevision message
           StackServiceStatus message

@@ -1,6 +1,7 @@
 package dev.skein.manager.route.state;
 
 import dev.skein.model.NodeStates;
+import dev.skein.model.RouteText;
 import dev.skein.model.Routes;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -152,24 +153,27 @@ public record RouteReplicas(Service service, List<Task> tasks, Instant now) {
 
   private String repair(Route route, RouteProbe probe) {
     var name = service.getSpec().getName();
-    var change =
-        "change the route in the stack's file, or with \"skein service update --route-add %s:%s%s %s\"."
-            .formatted(
-                Routes.address(route),
-                probe.getListeningCount() == 1
-                    ? probe.getListening(0)
-                    : refuses(probe) ? "PORT" : probe.getPort(),
-                refuses(probe) || probe.getTls() ? "" : ",tls=passthrough",
-                name);
-    var logs = "see \"skein service logs %s\".".formatted(name);
+    var logs = " See \"skein service logs %s\".".formatted(name);
     if (!refuses(probe)) {
-      return "Turn its TLS %s, or %s".formatted(probe.getTls() ? "on" : "off", change);
+      return (probe.getTls()
+              ? "Turn its TLS on, or take tls=passthrough from the route."
+              : "Turn its TLS off, or give the route tls=passthrough.")
+          + logs;
     }
     if (probe.getAssignedPort() != 0) {
-      return "Make it listen on $SKEIN_ADDR:$SKEIN_PORT_%d, and %s"
-          .formatted(probe.getPort(), logs);
+      return "Make it listen on $SKEIN_ADDR:$SKEIN_PORT_%d.".formatted(probe.getPort()) + logs;
     }
-    return "Make it listen on 0.0.0.0:%d, %s"
-        .formatted(probe.getPort(), isOnLoopback(probe) ? "and " + logs : "or " + change);
+    var listen = "Make it listen on 0.0.0.0:" + probe.getPort();
+    if (isOnLoopback(probe)) {
+      return listen + "." + logs;
+    }
+    if (probe.getListeningCount() != 1 || route.getFromLabel()) {
+      return listen + ", or change the route's port." + logs;
+    }
+    // The command replaces the route, so it must repeat options such as a password.
+    var changed = RouteText.format(route.toBuilder().setTargetPort(probe.getListening(0)).build());
+    return listen
+        + ", or change the route in the stack's file or with \"skein service update --route-add %s %s\"."
+            .formatted(changed, name);
   }
 }

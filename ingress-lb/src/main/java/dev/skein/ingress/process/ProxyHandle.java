@@ -174,9 +174,10 @@ final class ProxyHandle {
     unanswered.remove().complete(null);
   }
 
-  /// Whether the proxy can be given an order that may also wait or be left out.
+  /// Whether the proxy can be given an order that may also wait or be left out. A proxy that has
+  /// missed updates must catch up first, so that whole tables do not pile up.
   boolean hasRoom() {
-    return hello != null && unanswered.size() < UNANSWERED_MAX;
+    return hello != null && unanswered.size() < (serving && !informed ? 1 : UNANSWERED_MAX);
   }
 
   boolean isSilent() {

@@ -42,11 +42,33 @@ class DiskTrendTest {
   }
 
   @Test
-  void oneLargeWriteANightlyBackupAndASawtoothAreNotTold() {
+  void fastGrowthIsToldAfterFourHoursAlsoByANewDaemon() {
+    var told = warnings(1, hour -> 20 + hour * 2.0);
+    assertThat(told.firstKey()).isEqualTo(4);
+    assertThat(told).hasSize(20);
+    assertThat(told.get(4).getHoursLeft()).isBetween(35, 36);
+
+    var besideBackups = warnings(5, hour -> hour % 24 < 3 ? 85 : 40 + Math.max(0, hour - 100) * 2);
+    assertThat(besideBackups.firstKey()).isEqualTo(104);
+  }
+
+  @Test
+  void fastGrowthThatStopsOrLeavesMoreThanTwoDaysIsNotTold() {
+    assertThat(warnings(20, hour -> Math.clamp(20 + (hour - 100) * 5L, 20, 85)).lastKey())
+        .isEqualTo(113);
+    assertThat(warnings(1, hour -> 10 + hour)).isEmpty();
+  }
+
+  @Test
+  void aDailySawtoothIsKnownAfterItsFirstCycle() {
+    assertThat(warnings(20, hour -> 30 + hour % 24 * 2.4).tailMap(24)).isEmpty();
+  }
+
+  @Test
+  void oneLargeWriteAndANightlyBackupAreNotTold() {
     assertThat(warnings(20, hour -> hour < 100 ? 20 : 85)).isEmpty();
-    assertThat(warnings(20, hour -> Math.clamp(20 + (hour - 100) * 5L, 20, 85))).isEmpty();
+    assertThat(warnings(20, hour -> Math.clamp(20 + (hour - 100) * 25L, 20, 85))).isEmpty();
     assertThat(warnings(20, hour -> hour % 24 < 3 ? 85 : 40)).isEmpty();
-    assertThat(warnings(20, hour -> 30 + hour % 24 * 2.4)).isEmpty();
   }
 
   @Test

@@ -6,6 +6,9 @@ import dev.skein.proto.v1.NodeState;
 
 /// Tests a node's state, which the leader observes, and its availability, which users set.
 public final class NodeStates {
+  /// How the status message of a node begins whose daemon has announced a restart.
+  public static final String RESTART_MESSAGE = "the daemon restarts";
+
   private NodeStates() {}
 
   public static boolean isReady(Node node) {
@@ -21,6 +24,12 @@ public final class NodeStates {
   public static boolean isRestarting(Node node) {
     return node.getStatus().hasRestartUntil()
         && node.getStatus().getState() == NodeState.NODE_STATE_DISCONNECTED;
+  }
+
+  /// Whether the node is down, or its daemon has said that it stops. While a manager is older, only
+  /// the message tells of that.
+  public static boolean isDownOrStopped(Node node) {
+    return isDown(node) || node.getStatus().getMessage().startsWith(RESTART_MESSAGE);
   }
 
   public static boolean isActive(Node node) {

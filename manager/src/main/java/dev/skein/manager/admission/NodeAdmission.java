@@ -130,7 +130,7 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
               + " worker before removal",
           node.getId());
     }
-    if (!request.getForce() && !NodeStates.isDown(node)) {
+    if (!request.getForce() && !NodeStates.isDownOrStopped(node)) {
       throw precondition(
           "node %s is not down and can't be removed: make it leave the swarm first, or use --force",
           node.getId());

@@ -454,6 +454,17 @@ class AdmissionTest {
   }
 
   @Test
+  void aWorkerWhoseDaemonHasStoppedIsRemovedWithoutForce() {
+    var stopped =
+        NodeStatus.newBuilder()
+            .setState(NodeState.NODE_STATE_DISCONNECTED)
+            .setMessage("the daemon restarts; the node keeps its tasks until 2026-01-01T00:02:00Z");
+    addNode(worker("w1", "away").toBuilder().setStatus(stopped).build());
+    admit(removeNode("away", false));
+    assertThat(state().nodes().size()).isEqualTo(1);
+  }
+
+  @Test
   void aNodeThatNeverBecameTheManagerItShouldIsRemovedLikeAWorker() {
     var pending = worker("w1", "late").toBuilder();
     pending.getSpecBuilder().setRole(NodeRole.NODE_ROLE_MANAGER);

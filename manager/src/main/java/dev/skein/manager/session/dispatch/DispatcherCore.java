@@ -375,6 +375,12 @@ public final class DispatcherCore {
       sessions.send(session, DispatcherMessage.newBuilder().setNode(after));
       followRouteNodes(session);
     }
+    if (before != null
+        && after != null
+        && !before.hasDrainStartedAt()
+        && after.hasDrainStartedAt()) {
+      heartbeats.drained(change.id(), now);
+    }
     if (session != null) {
       confirmRestart(session);
     }

@@ -218,10 +218,21 @@ final class HeartbeatMonitor {
     }
   }
 
+  /// Records that a node's drain begins. A daemon that is away can't stop its tasks, and their
+  /// successors would wait for that, so it keeps only the time of an orderly close.
+  void drained(String nodeId, Instant now) {
+    var entry = entries.get(nodeId);
+    var until = now.plus(timing.closed());
+    if (entry != null && entry.restartUntil != null && until.isBefore(entry.restartUntil)) {
+      awaitRestart(nodeId, until, now);
+    }
+  }
+
   private void awaitRestart(String nodeId, Instant until, Instant now) {
     var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
     var message =
-        "the daemon restarts; the node keeps its tasks until "
+        NodeStates.RESTART_MESSAGE
+            + "; the node keeps its tasks until "
             + until.truncatedTo(ChronoUnit.SECONDS);
     become(nodeId, entry, NodeState.NODE_STATE_DISCONNECTED, message);
     entry.unknownAt = null;

@@ -74,6 +74,21 @@ class AnnouncedRestartTest {
   }
 
   @Test
+  void aDrainEndsTheWait() {
+    found(FeatureLevels.PROGRAM);
+    world.livingHosts.add("n1");
+    restart("n1");
+    world.pass(ofSeconds(10));
+
+    var drained = world.nodeOf("n1").toBuilder();
+    drained.setDrainStartedAt(drained.getUpdatedAt());
+    world.change(ChangeSets.update(drained.build()).toBuilder());
+    world.pass(ofSeconds(5));
+
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
+  }
+
+  @Test
   void aDaemonThatHasReturnedIsJudgedAsBefore() {
     found(FeatureLevels.PROGRAM);
     restart("n1");
@@ -109,6 +124,7 @@ class AnnouncedRestartTest {
 
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DISCONNECTED);
     assertThat(world.nodeOf("n1").getStatus().hasRestartUntil()).isFalse();
+    assertThat(NodeStates.isDownOrStopped(world.nodeOf("n1"))).isTrue();
   }
 
   @Test

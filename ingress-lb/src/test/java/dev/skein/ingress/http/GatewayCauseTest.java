@@ -13,6 +13,7 @@ import com.google.gson.JsonParser;
 import dev.skein.ingress.Await;
 import dev.skein.ingress.TestClient;
 import dev.skein.proto.v1.GatewayFailure;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
@@ -30,8 +31,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class GatewayCauseTest {
   private static final String TLS_ALERT = "\25\3\3\0\2\2\120";
+  private static final String SETTINGS = "\0\0\0\4\0\0\0\0\0";
+  private static final int HEADERS = 1;
 
-  private final TestProxy front = new TestProxy();
+  private final TestProxy front = new TestProxy(1);
   private final Replicas replicas = new Replicas();
 
   GatewayCauseTest() throws Exception {
@@ -110,6 +113,40 @@ class GatewayCauseTest {
     post();
     send(replicas.accept(), OK.replace("200", "400"));
     assertCause(502, "no-http2", "scripted");
+  }
+
+  @Test
+  void aRequestThatFindsNoRoomToWaitMeetsALimit() throws IOException {
+    front.serve(route().setAccessLog(true));
+    post();
+    Await.until("it is held", () -> front.counters().getHeld() == 1);
+    assertThat(head(post())).startsWith("HTTP/1.1 503");
+    assertCause(503, "limit", "");
+    front.skip(Duration.ofHours(2));
+  }
+
+  @Test
+  void aRefusedStreamIsDeclined() throws IOException {
+    front.serve(route().setAccessLog(true).setH2C(true), replicas.scripted);
+    var client = post();
+    var replica = replicas.accept();
+    assertThat(head(replica) + head(replica)).startsWith("PRI");
+    send(replica, SETTINGS);
+    var frames = new DataInputStream(replica.getInputStream());
+    int type;
+    int stream;
+    do {
+      int lengthAndType = frames.readInt();
+      type = lengthAndType & 0xff;
+      frames.skipNBytes(1);
+      stream = frames.readInt();
+      frames.skipNBytes(lengthAndType >>> 8);
+    } while (type != HEADERS);
+    // RST_STREAM with REFUSED_STREAM.
+    send(replica, "\0\0\4\3\0\0\0\0" + (char) stream + "\0\0\0\7");
+
+    assertThat(head(client)).startsWith("HTTP/1.1 502");
+    assertCause(502, "declined", "scripted");
   }
 
   @Test

@@ -51,6 +51,11 @@ final class Replicas {
     return TestProxy.endpoint(name, server.getAddress().getPort());
   }
 
+  /// Holds for later connections to [#scripted]. A buffer that shrinks in use would drop packets.
+  void limitReceiveBuffers(int bytes) throws IOException {
+    listener.setReceiveBufferSize(bytes);
+  }
+
   /// The next connection to [#scripted].
   Socket accept() throws IOException {
     var socket = listener.accept();

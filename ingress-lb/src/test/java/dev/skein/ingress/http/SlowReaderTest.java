@@ -1,7 +1,6 @@
 package dev.skein.ingress.http;
 
 import static dev.skein.ingress.http.Replicas.LOOPBACK;
-import static dev.skein.ingress.http.Replicas.OK;
 import static dev.skein.ingress.http.Replicas.head;
 import static dev.skein.ingress.http.Replicas.send;
 import static dev.skein.ingress.http.TestProxy.HOST;
@@ -26,6 +25,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,13 +35,17 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SlowReaderTest {
   private static final String GET = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
-  /// More than all buffers on the way hold.
-  private static final int LARGE = 40_000_000;
+  /// More than any buffers hold. No test reads to the end.
+  private static final int LARGE = 1_000_000_000;
 
   private static final int PIECE = 100_000;
+  private static final int QUIET_TURNS = 10;
 
   private final TestProxy front = new TestProxy();
   private final Replicas replicas = new Replicas();
+
+  /// The bytes that the sender has written, and that the receiver has not read.
+  private final AtomicInteger underWay = new AtomicInteger();
 
   SlowReaderTest() throws Exception {
     front.serve(route(), replicas.scripted);
@@ -65,7 +69,7 @@ class SlowReaderTest {
     var body = answer.get().body();
 
     pause(Duration.ofMinutes(50));
-    read(body, LARGE);
+    catchUp(body);
   }
 
   @Test
@@ -76,7 +80,7 @@ class SlowReaderTest {
     var body = download(front.port, LARGE).getInputStream();
 
     pause(Duration.ofMinutes(50));
-    read(body, LARGE);
+    catchUp(body);
   }
 
   @Test
@@ -88,7 +92,7 @@ class SlowReaderTest {
     assertThat(front.counters().getActive()).isEqualTo(1);
     front.hurryUntil(
         "it is let go", Duration.ofMinutes(10), () -> front.counters().getActive() == 0);
-    assertThatThrownBy(() -> read(body, LARGE)).isInstanceOf(SocketException.class);
+    assertThatThrownBy(() -> catchUp(body)).isInstanceOf(SocketException.class);
   }
 
   @Test
@@ -100,7 +104,7 @@ class SlowReaderTest {
       pause(Duration.ofSeconds(25));
       read(body, 2 * PIECE);
     }
-    read(body, LARGE - 12 * PIECE);
+    catchUp(body);
   }
 
   @Test
@@ -116,25 +120,27 @@ class SlowReaderTest {
 
   @Test
   void aReplicaThatReadsAnUploadSteadilyDoesNotTimeOut() throws IOException {
+    replicas.limitReceiveBuffers(PIECE / 4);
     var client = replicas.closing(new TestClient(LOOPBACK, front.http)).socket;
     stream(client, "POST / HTTP/1.1\r\nHost: localhost\r\n", LARGE);
     var replica = replicas.accept();
-    replica.setReceiveBufferSize(PIECE / 2);
     head(replica);
 
     for (int i = 0; i < 6; i++) {
       pause(Duration.ofSeconds(20));
       read(replica.getInputStream(), 2 * PIECE);
     }
-    read(replica.getInputStream(), LARGE - 12 * PIECE);
-    send(replica, OK);
-    assertThat(head(client)).startsWith("HTTP/1.1 200");
+    catchUp(replica.getInputStream());
+    assertThat(front.counters().getActive()).isEqualTo(1);
   }
 
-  /// First gives the event loop enough turns to fill the buffers.
+  /// First lets the buffers fill. A sender that is merely slow is no failure: each pause is shorter
+  /// than the time for which it may be silent.
   private void pause(Duration time) {
-    for (int turn = 0; turn < LARGE / PIECE; turn++) {
+    for (int quiet = 0; quiet < QUIET_TURNS; ) {
+      int before = underWay.get();
       front.pass(Duration.ZERO);
+      quiet = underWay.get() == before ? quiet + 1 : 0;
     }
     front.pass(time);
   }
@@ -157,21 +163,28 @@ class SlowReaderTest {
     stream(replica, "HTTP/1.1 200 OK\r\n", bytes);
   }
 
-  private static void stream(Socket to, String start, int bytes) {
+  private void stream(Socket to, String start, int bytes) {
     Thread.startVirtualThread(
         new FutureTask<>(
             () -> {
               send(to, start + "Content-Length: " + bytes + "\r\n\r\n");
               for (int sent = 0; sent < bytes; sent += PIECE) {
                 to.getOutputStream().write(new byte[PIECE]);
+                underWay.addAndGet(PIECE);
               }
               return to;
             }));
   }
 
-  private static void read(InputStream from, int bytes) throws IOException {
+  /// Reads beyond all that was written so far, which shows that the whole way is still open.
+  private void catchUp(InputStream from) throws IOException {
+    read(from, underWay.get() + 3 * PIECE);
+  }
+
+  private void read(InputStream from, int bytes) throws IOException {
     for (int got = 0; got < bytes; got += PIECE) {
       assertThat(from.readNBytes(PIECE).length).as("the piece at %d", got).isEqualTo(PIECE);
+      underWay.addAndGet(-PIECE);
     }
   }
 }

@@ -61,6 +61,11 @@ final class TestProxy implements HttpProxy.Listener {
   private final KeyStore roots = KeyStore.getInstance("JKS");
 
   TestProxy() throws Exception {
+    this(1_024);
+  }
+
+  /// @param heldMax how many requests may wait for a replica
+  TestProxy(int heldMax) throws Exception {
     var config =
         MeshConfig.defaults(LOOPBACK)
             .withEventLoopThreads(1)
@@ -69,7 +74,7 @@ final class TestProxy implements HttpProxy.Listener {
                     Duration.ofHours(1),
                     Duration.ofHours(1),
                     65_536,
-                    1_024,
+                    heldMax,
                     Duration.ofSeconds(10)));
     proxy =
         new HttpProxy(

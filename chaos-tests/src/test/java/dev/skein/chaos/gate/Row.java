@@ -6,6 +6,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_CLOCK_WRONG;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_DISK_FILLING;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_MANAGER_UNREACHABLE;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_PORT_REFUSES;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_PROXY_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPLICAS_FAILING;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_RUNTIME_DOWN;
@@ -355,7 +356,7 @@ public record Row(
               List.of(Map.of("port", Integer.toString(Services.CROWDED_PORT))),
               2,
               1,
-              nothing("a limit refuses the clients of one port, and all else works")),
+              raises(PROBLEM_TYPE_PORT_REFUSES).of(Services.CROWDED)),
           row(
               "the mesh's table is flushed",
               "mesh.flush",

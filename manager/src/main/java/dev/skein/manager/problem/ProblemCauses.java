@@ -74,7 +74,7 @@ final class ProblemCauses {
     }
     return switch (problem.getType()) {
       case PROBLEM_TYPE_NODE_DOWN -> null;
-      case PROBLEM_TYPE_UPDATE_FAILED, PROBLEM_TYPE_ROUTE_UNANSWERED ->
+      case PROBLEM_TYPE_UPDATE_FAILED, PROBLEM_TYPE_ROUTE_UNANSWERED, PROBLEM_TYPE_PORT_REFUSES ->
           ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING);
       case PROBLEM_TYPE_ROUTE_ERRORS ->
           ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING, PROBLEM_TYPE_ROUTE_UNANSWERED);

@@ -12,6 +12,7 @@ import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.service.query.MemoryKills;
+import dev.skein.manager.service.query.PortProblems;
 import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.manager.stack.query.StackProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
@@ -39,6 +40,7 @@ public final class ProblemFinder {
           QuorumProblems::of,
           UpgradeProblems::of,
           ServiceProblems::of,
+          PortProblems::of,
           RouteProblems::of,
           MemoryKills::of,
           StackProblems::of,

@@ -22,6 +22,7 @@ final class TrafficSampler {
     long httpConnections;
     long requests;
     long errors;
+    long refused;
     long received;
     long sent;
   }
@@ -47,6 +48,7 @@ final class TrafficSampler {
       sums.open += port.open();
       sums.held += port.held();
       sums.connections += port.total();
+      sums.refused += port.refused();
       sums.received += port.bytesFromClients();
       sums.sent += port.bytesToClients();
     }
@@ -82,6 +84,7 @@ final class TrafficSampler {
         .setHttpConnectionsPerSecond(rate(before.httpConnections, now.httpConnections, seconds))
         .setRequestsPerSecond(rate(before.requests, now.requests, seconds))
         .setErrorsPerSecond(rate(before.errors, now.errors, seconds))
+        .setRefusedPerSecond(rate(before.refused, now.refused, seconds))
         .setReceivedBytesPerSecond((long) rate(before.received, now.received, seconds))
         .setSentBytesPerSecond((long) rate(before.sent, now.sent, seconds));
   }

@@ -156,6 +156,7 @@ public final class StatsView {
                   sum.getHttpConnectionsPerSecond() + traffic.getHttpConnectionsPerSecond())
               .setRequestsPerSecond(sum.getRequestsPerSecond() + traffic.getRequestsPerSecond())
               .setErrorsPerSecond(sum.getErrorsPerSecond() + traffic.getErrorsPerSecond())
+              .setRefusedPerSecond(sum.getRefusedPerSecond() + traffic.getRefusedPerSecond())
               .setReceivedBytesPerSecond(
                   sum.getReceivedBytesPerSecond() + traffic.getReceivedBytesPerSecond())
               .setSentBytesPerSecond(sum.getSentBytesPerSecond() + traffic.getSentBytesPerSecond());

@@ -151,6 +151,7 @@ record UsageSanitizer(ReportSanitizer intake) {
         .setConnectionsPerSecond(rate("connections", told.getConnectionsPerSecond()))
         .setHttpConnectionsPerSecond(rate("connections", told.getHttpConnectionsPerSecond()))
         .setErrorsPerSecond(rate("errors", told.getErrorsPerSecond()))
+        .setRefusedPerSecond(rate("refusals", told.getRefusedPerSecond()))
         .setRequestsPerSecond(rate("requests", told.getRequestsPerSecond()))
         .setReceivedBytesPerSecond(
             intake.amount("bytes received", told.getReceivedBytesPerSecond()))

@@ -24,7 +24,9 @@ import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
+import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackServiceState;
@@ -40,6 +42,7 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// What the finders make of the work of the real planners.
@@ -147,6 +150,17 @@ final class ProblemFinderTest {
   }
 
   @Test
+  void aPausedWorkerMayBeSwitchedOffOnlyIfItIsEmpty() {
+    world.create(pinned("db", "a")).work();
+    for (var node : List.of("a", "b")) {
+      world.availability(node, NodeAvailability.NODE_AVAILABILITY_PAUSE);
+      world.nodeState(node, NodeState.NODE_STATE_DOWN);
+    }
+    world.passWorking(ofMinutes(10));
+    assertThat(ids()).containsExactly("node-down/a", "replicas-failing/db < node-down/a");
+  }
+
+  @Test
   void aCrashLoopIsOneProblemThroughAllItsCycles() {
     world.create(replicated("web", 1)).work();
     for (var crash = 0; crash < 8; crash++) {
@@ -170,6 +184,75 @@ final class ProblemFinderTest {
         .extracting(Problem::getCause)
         .asString()
         .contains("has not begun");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aReplicaThatWaitsForThePortOfItsPredecessorIsNoProblem(boolean isGlobal) {
+    var spec = pinned("db", "a");
+    if (isGlobal) {
+      spec.getModeBuilder().getGlobalBuilder();
+    }
+    spec.getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .setStopGracePeriod(Times.proto(ofMinutes(5)));
+    spec.getEndpointSpecBuilder()
+        .addPortsBuilder()
+        .setTargetPort(5432)
+        .setPublishedPort(5432)
+        .setPublishMode(PublishMode.PUBLISH_MODE_HOST);
+    var old = world.create(spec).work().running("db").getFirst();
+    world.newArgs("db", "v2");
+    for (var minute = 0; minute < 4; minute++) {
+      world.workExcept(task -> task.getId().equals(old.getId())).pass(ofMinutes(1));
+      assertThat(problems()).isEmpty();
+    }
+    world.pass(ofMinutes(30));
+    assertThat(ids()).startsWith("replicas-failing/db");
+  }
+
+  @Test
+  void aServerThatHasExitedForGoodFailsOnlyIfClientsAskForIt() {
+    var web = replicated("web", 1);
+    web.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(80).setPublishedPort(8080);
+    for (var spec : List.of(web, replicated("seed", 1))) {
+      World.restartPolicy(spec).setCondition(RestartCondition.RESTART_CONDITION_ON_FAILURE);
+      world.create(spec).work().complete(world.slot(spec.getName(), 1)).work();
+    }
+    assertThat(ids()).containsExactly("replicas-failing/web");
+  }
+
+  @Test
+  void aGlobalServiceInACrashLoopWithLongDelaysIsOneProblem() {
+    var spec = pinned("agent", "a");
+    spec.getModeBuilder().getGlobalBuilder();
+    World.restartPolicy(spec).setDelay(Times.proto(ofMinutes(30)));
+    world.create(spec).work();
+    for (var crash = 0; crash < 3; crash++) {
+      world.fail(world.running("agent").getFirst()).work();
+      for (var minute = 0; minute < 30; minute++) {
+        world.passWorking(ofMinutes(1));
+        assertThat(ids()).containsExactly("replicas-failing/agent");
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource(mode = EnumSource.Mode.MATCH_ALL, names = ".*_(ALLOW|FORBID|REPLACE)")
+  void aJobThatFailsEachMinuteIsOneProblem(ScheduleConcurrency concurrency) {
+    var spec = replicated("report", 1);
+    spec.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(1).setMaxConcurrent(1);
+    spec.getScheduleBuilder().setExpression("* * * * *").setConcurrency(concurrency);
+    World.restartPolicy(spec).setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    world.create(spec).passWorking(ofMinutes(1));
+    for (var run = 0; run < 8; run++) {
+      world.fail(world.running("report").getFirst()).work();
+      assertThat(ids()).containsExactly("job-failed/report");
+      world.passWorking(ofMinutes(1));
+      assertThat(ids()).containsExactly("job-failed/report");
+    }
+    world.complete(world.running("report").getFirst()).work();
+    assertThat(ids()).isEmpty();
   }
 
   @Test

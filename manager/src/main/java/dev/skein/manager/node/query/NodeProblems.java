@@ -11,9 +11,9 @@ import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import java.time.temporal.ChronoUnit;
@@ -33,14 +33,25 @@ public final class NodeProblems {
 
   public static List<Problem> of(Observation seen) {
     return seen.state().nodes().values().stream()
-        .flatMap(node -> (NodeStates.isDown(node) ? down(node) : ofLive(seen, node)).stream())
+        .flatMap(node -> (NodeStates.isDown(node) ? down(seen, node) : ofLive(seen, node)).stream())
         .toList();
   }
 
-  /// A drained worker that went down is no problem.
-  private static List<Problem> down(Node node) {
-    if (!node.hasManagerStatus()
-        && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+  /// A drained worker may be switched off, and so may a paused one without tasks, which is how a
+  /// consolidation leaves it.
+  private static boolean mayBeOff(Observation seen, Node node) {
+    return !node.hasManagerStatus()
+        && switch (node.getSpec().getAvailability()) {
+          case NODE_AVAILABILITY_DRAIN -> true;
+          case NODE_AVAILABILITY_PAUSE ->
+              seen.state().tasksOfNode(node.getId()).stream()
+                  .allMatch(task -> TaskStates.isTerminal(task.getStatus().getState()));
+          default -> false;
+        };
+  }
+
+  private static List<Problem> down(Observation seen, Node node) {
+    if (mayBeOff(seen, node)) {
       return List.of();
     }
     var name = NodeNames.of(node);

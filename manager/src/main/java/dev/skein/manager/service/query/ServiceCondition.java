@@ -179,8 +179,15 @@ public final class ServiceCondition {
     }
     return status.getState() == TaskState.TASK_STATE_RUNNING
         || SlotHistory.isLost(task, state)
-        || (SlotHistory.wasNeverAssigned(task) && !status.getErr().isEmpty())
+        || findsNoNode(task)
         || isStalled(task);
+  }
+
+  /// A predecessor holds its ports and reservations until it has stopped.
+  private boolean findsNoNode(Task task) {
+    return SlotHistory.wasNeverAssigned(task)
+        && !task.getStatus().getErr().isEmpty()
+        && !SlotHistory.of(state, Slot.of(task)).hasOneStoppingBeside(task, state);
   }
 
   /// A restart delay, a predecessor's stop and a health check have time limits of their own.
@@ -207,12 +214,13 @@ public final class ServiceCondition {
     return TaskStates.wantsToRun(task) && !JobRuns.isComplete(task);
   }
 
-  /// For a server that is restarted whenever it ends, every exit is a crash.
+  /// For a server that is restarted whenever it ends, or that clients ask for, every exit is a
+  /// crash.
   private boolean hasCrashed(Task task) {
     if (!JobRuns.isComplete(task)) {
       return task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN;
     }
-    return !JobRuns.isJob(service) && !ServiceStates.hasCompleted(service, task);
+    return !JobRuns.isJob(service) && !ServiceStates.isDone(service, task);
   }
 
   /// A task of a crash loop is not healthy between its crashes.

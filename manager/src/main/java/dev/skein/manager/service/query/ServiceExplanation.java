@@ -193,12 +193,9 @@ public final class ServiceExplanation {
     return withSlots(wrong);
   }
 
-  /// A service that clients ask for is not healthy without a running task.
   private boolean isDone(Task task) {
-    var spec = service.getSpec();
-    return ServiceStates.hasCompleted(service, task)
-        && revisions.isUpToDate(task, state.node(task.getNodeId()))
-        && spec.getRoutesCount() + spec.getEndpointSpec().getPortsCount() == 0;
+    return ServiceStates.isDone(service, task)
+        && revisions.isUpToDate(task, state.node(task.getNodeId()));
   }
 
   private ExplainServiceResponse halted() {

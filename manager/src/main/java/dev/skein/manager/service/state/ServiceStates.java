@@ -34,6 +34,18 @@ public final class ServiceStates {
         && Defaults.restartCondition(policy) != RestartCondition.RESTART_CONDITION_ANY;
   }
 
+  /// Whether clients ask for the service, at a route or a published port.
+  public static boolean hasVisitors(Service service) {
+    var spec = service.getSpec();
+    return spec.getRoutesCount() + spec.getEndpointSpec().getPortsCount() > 0;
+  }
+
+  /// Whether the task has completed, and nobody misses it. A service that clients ask for is not
+  /// healthy without a running task.
+  public static boolean isDone(Service service, Task task) {
+    return hasCompleted(service, task) && !hasVisitors(service);
+  }
+
   /// Returns the name of a task's replica, such as `erp.1`, or the id if the task is forgotten.
   public static String replicaName(ClusterState state, String taskId) {
     var task = state.task(taskId);

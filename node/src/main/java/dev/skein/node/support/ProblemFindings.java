@@ -1,6 +1,7 @@
 package dev.skein.node.support;
 
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Diagnosis.Severity;
@@ -24,8 +25,7 @@ final class ProblemFindings {
     var byCheck =
         problems.stream()
             .flatMap(problem -> finding(state, problem))
-            .distinct()
-            .sorted(Comparator.comparing(each -> each.getSeverity() == Severity.SEVERITY_WARNING))
+            .sorted(Comparator.comparing(Finding::getSeverity))
             .collect(
                 Collectors.groupingBy(Finding::getCheck, LinkedHashMap::new, Collectors.toList()));
     var findings = new ArrayList<Finding>();
@@ -57,11 +57,10 @@ final class ProblemFindings {
           Stream.empty();
       case PROBLEM_TYPE_REPLICAS_FAILING ->
           finding("services", problem, isFailing && hasVisitors(state, problem));
-      case PROBLEM_TYPE_JOB_FAILED,
-          PROBLEM_TYPE_MEMORY_KILLS,
-          PROBLEM_TYPE_UPDATE_FAILED,
-          PROBLEM_TYPE_DEPLOYMENT_FAILED ->
-          finding("services", problem, false);
+      case PROBLEM_TYPE_JOB_FAILED -> finding("services", problem, false);
+      // These outlast the trouble. Whatever is still wrong has a finding of its own.
+      case PROBLEM_TYPE_MEMORY_KILLS, PROBLEM_TYPE_UPDATE_FAILED, PROBLEM_TYPE_DEPLOYMENT_FAILED ->
+          finding("services", problem, Severity.SEVERITY_SKIPPED);
       case PROBLEM_TYPE_PROXY_DOWN,
           PROBLEM_TYPE_ROUTE_UNANSWERED,
           PROBLEM_TYPE_ROUTE_ERRORS,
@@ -76,14 +75,17 @@ final class ProblemFindings {
   }
 
   private static Stream<Finding> finding(String check, Problem problem, boolean fails) {
-    var text = problem.getText();
-    var finding = fails ? Findings.failure(check, text) : Findings.warning(check, text);
-    return Stream.of(finding.toBuilder().setProblemId(problem.getId()).build());
+    return finding(
+        check, problem, fails ? Severity.SEVERITY_UNSPECIFIED : Severity.SEVERITY_WARNING);
+  }
+
+  private static Stream<Finding> finding(String check, Problem problem, Severity severity) {
+    var finding = Findings.failure(check, problem.getText()).toBuilder();
+    return Stream.of(finding.setSeverity(severity).setProblemId(problem.getId()).build());
   }
 
   private static boolean hasVisitors(ClusterState state, Problem problem) {
     var service = state.serviceByName(problem.getService());
-    return service != null
-        && service.getSpec().getRoutesCount() + service.getEndpoint().getPortsCount() > 0;
+    return service != null && ServiceStates.hasVisitors(service);
   }
 }

@@ -43,6 +43,9 @@ class ChecksTest {
   }
 
   private static String result(Finding finding) {
+    if (finding.getSeverity() == Severity.SEVERITY_SKIPPED) {
+      return "skipped";
+    }
     return finding.getPassed()
         ? "ok"
         : finding.getSeverity() == Severity.SEVERITY_WARNING ? "warning" : "failure";
@@ -138,7 +141,9 @@ class ChecksTest {
     "PROBLEM_TYPE_PROXY_DOWN,'',routes,failure",
     "PROBLEM_TYPE_REPLICAS_FAILING,web,services,failure",
     "PROBLEM_TYPE_REPLICAS_FAILING,worker,services,warning",
-    "PROBLEM_TYPE_DEPLOYMENT_FAILED,web,services,warning",
+    "PROBLEM_TYPE_DEPLOYMENT_FAILED,web,services,skipped",
+    "PROBLEM_TYPE_UPDATE_FAILED,web,services,skipped",
+    "PROBLEM_TYPE_MEMORY_KILLS,web,services,skipped",
     "PROBLEM_TYPE_BACKUP_FAILED,worker,volume backups,failure",
     "PROBLEM_TYPE_CHANNEL_FAILING,'',channel failing,failure"
   })

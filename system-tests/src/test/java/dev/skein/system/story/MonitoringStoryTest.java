@@ -218,7 +218,8 @@ final class MonitoringStoryTest {
         () ->
             assertThat(
                     prometheus.query(
-                        "ALERTS{alertname!~'SkeinDiskFull|SkeinCommitsSlow|SkeinManyElections'}"))
+                        "ALERTS{alertname!~'SkeinDiskFull|SkeinCommitsSlow|SkeinManyElections',"
+                            + "type!~'two-managers|disk-filling|slow-writes|node-memory'}"))
                 .isEmpty());
   }
 

@@ -41,9 +41,6 @@ public final class ProxySupervisor {
   static final Duration TICK = Duration.ofSeconds(1);
   private static final Duration PATIENCE = Duration.ofSeconds(2);
 
-  /// An outage is overdue when it has lasted this long, also through a series of failed starts.
-  private static final int START_TICKS = 20;
-
   /// The longest pause between two starts. A proxy that lives this long ends a series of crashes.
   private static final int CALM_TICKS = 30;
 
@@ -71,6 +68,7 @@ public final class ProxySupervisor {
   /// The counts of ended proxies, less those that adopted proxies had made for an earlier daemon.
   private final ProxyStatsSum past = new ProxyStatsSum();
 
+  private final OutageClock outages = new OutageClock();
   private String build = "";
   private boolean hasTable;
 
@@ -81,7 +79,7 @@ public final class ProxySupervisor {
   private int crashes;
   private int ticksSinceCrash;
   private @Nullable String failure;
-  private int unservedTicks;
+  private String lastEnd = "";
   private boolean closed;
 
   /// Begins to adopt the proxies that run. The listeners are those of `IngressMesh`.
@@ -248,18 +246,25 @@ public final class ProxySupervisor {
     return command == null ? "this mesh has no HTTP proxy" : failure;
   }
 
-  /// Returns why no proxy serves, if one is needed. An ordinary start is an outage of seconds.
+  /// Returns why no proxy serves steadily, if one is needed. An ordinary start is an outage of
+  /// seconds.
   public synchronized Optional<ProxyOutage> outage() {
-    var active = links.stream().filter(link -> !link.retiring).toList();
-    if (lent.isEmpty() || active.stream().anyMatch(link -> link.serving && !link.isSilent())) {
+    if (lent.isEmpty() || (isServed() && !outages.keepsFailing())) {
       return Optional.empty();
     }
-    var cause =
-        active.stream().anyMatch(link -> link.serving)
-            ? "the HTTP proxy does not answer"
-            : Objects.requireNonNullElse(failure(), "the HTTP proxy is still starting");
-    var overdue = unservedTicks >= START_TICKS;
-    return Optional.of(ProxyOutage.newBuilder().setReason(cause).setOverdue(overdue).build());
+    // One reason for a whole series, because the managers store every new one.
+    var reason =
+        outages.keepsFailing()
+            ? "the HTTP proxy keeps failing" + (lastEnd.isEmpty() ? "" : ": " + lastEnd)
+            : links.stream().anyMatch(link -> !link.retiring && link.serving)
+                ? "the HTTP proxy does not answer"
+                : Objects.requireNonNullElse(failure(), "the HTTP proxy is still starting");
+    return Optional.of(
+        ProxyOutage.newBuilder().setReason(reason).setOverdue(outages.isOverdue()).build());
+  }
+
+  private boolean isServed() {
+    return links.stream().anyMatch(link -> !link.retiring && link.serving && !link.isSilent());
   }
 
   /// The counters of all proxies since this daemon started.
@@ -362,7 +367,12 @@ public final class ProxySupervisor {
 
   private synchronized boolean tick() {
     links.forEach(ProxyHandle::tick);
-    unservedTicks = outage().isPresent() ? unservedTicks + 1 : 0;
+    if (lent.isEmpty()) {
+      outages.reset();
+    } else {
+      outages.tick(isServed());
+    }
+    lastEnd = outages.isCalm() ? "" : lastEnd;
     ticksSinceCrash++;
     if (ticksSinceCrash > pauseTicks() + CALM_TICKS) {
       crashes = 0;
@@ -406,6 +416,7 @@ public final class ProxySupervisor {
     if (!link.retiring && !closed) {
       log.warn("the HTTP proxy has ended: {}", why);
       ticksSinceCrash = 0;
+      lastEnd = why;
       if (++crashes > 1) {
         failure = "the HTTP proxy keeps ending (it is started again): " + why;
       }

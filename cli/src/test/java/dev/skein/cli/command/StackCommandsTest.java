@@ -130,6 +130,34 @@ class StackCommandsTest {
         .doesNotContain("\u001b");
   }
 
+  @ParameterizedTest
+  @CsvSource({"deploy", "rollback"})
+  void aRouteThatDoesNotAnswerIsNeverLeftInSilence(String command) {
+    skein.on("POST /skein/v1/stacks/shop/rollback", BEGUN);
+    inTurn(STATUS + 2, status(2, "deployed", "done", ""));
+    skein.on(
+        "GET /services",
+        """
+        [{"ID": "s1", "Spec": {"Name": "shop_web", "Routes": [{"Host": "shop.test"}]}}]
+        """);
+    skein.on(
+        "GET /skein/v1/routes",
+        """
+        {"Routes": [{"Host": "shop.test", "ServiceID": "s1", "Unanswered": "It refuses."},
+                    {"Host": "other.test", "ServiceID": "s2", "Unanswered": "It refuses."}]}
+        """);
+
+    var result =
+        command.equals("deploy")
+            ? stack(command, "--quiet", "--resolve-image", "always")
+            : skein.run("stack", command, "--quiet", "shop");
+
+    assertThat(result.code()).as(result.err()).isZero();
+    assertThat(result.err())
+        .contains("Warning: route shop.test does not answer: It refuses.")
+        .doesNotContain("other.test");
+  }
+
   @Test
   void aStackThatIsHigherThanTheTerminalShowsWhatIsNotDone() {
     var services = new ArrayList<String>();

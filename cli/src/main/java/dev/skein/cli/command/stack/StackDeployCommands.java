@@ -14,21 +14,16 @@ import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.FailureMessages;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.LabelRoutes;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.ObjectKind;
-import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.StackAction;
 import dev.skein.proto.v1.StackChange;
-import dev.skein.proto.v1.StackService;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -134,42 +129,7 @@ final class StackDeployCommands {
         request.getContent().getServicesList().stream().map(each -> each.getSpec().getName());
     DevClusterFinder.portWarnings(client.endpoint(), context.environment(), services.toList())
         .forEach(context::warn);
-    if (code == ExitCode.SUCCESS && !arguments.is("detach") && hasRoutes(request)) {
-      printRoutes(context, stack, arguments.is("quiet"));
-    }
-    return code;
-  }
-
-  private static boolean hasRoutes(DeployStackRequest request) {
-    return request.getContent().getServicesList().stream()
-        .map(StackService::getSpec)
-        .anyMatch(
-            spec ->
-                spec.getRoutesCount() > 0
-                    || spec.getLabelsMap().keySet().stream().anyMatch(LabelRoutes::isKey));
-  }
-
-  /// Prints the URL of each route that answers, and warns of the others.
-  private static void printRoutes(CommandContext context, String stack, boolean quiet) {
-    try (var client = context.client()) {
-      var routes = client.get("/skein/v1/routes", RouteList.getDefaultInstance());
-      for (var service : StackLookup.services(client, stack)) {
-        for (var route : routes.getRoutesList()) {
-          if (!route.getServiceId().equals(service.getId())) {
-            continue;
-          }
-          if (!route.getUnanswered().isEmpty()) {
-            context.warn(
-                "route %s%s does not answer: %s"
-                    .formatted(route.getHost(), route.getPath(), route.getUnanswered()));
-          } else if (!quiet) {
-            context.announce(route.getServiceName() + " is at " + route.getUrl());
-          }
-        }
-      }
-    } catch (IOException e) {
-      context.warn("the routes can't be listed: " + FailureMessages.message(e));
-    }
+    return StackRoutes.report(context, arguments, stack, code);
   }
 
   /// The notes say what has become of mounts, which is news only once.

@@ -85,6 +85,10 @@ final class StackHistoryCommands {
             () -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
     return request.getDryRun()
         ? ChangePrinter.preview(context, arguments, stack, answer, binds.changed())
-        : DeploymentProgress.follow(context, arguments, stack, answer);
+        : StackRoutes.report(
+            context,
+            arguments,
+            stack,
+            DeploymentProgress.follow(context, arguments, stack, answer));
   }
 }

@@ -24,6 +24,16 @@ public final class LogSearches {
   /// A counted repetition, with the end of a group or a quotation before it if there is one.
   private static final Pattern REPETITION = Pattern.compile("(\\)|\\\\E)?\\{(?:\\d+,)?(\\d+),?\\}");
 
+  /// RE2/J never returns if it must fold the case of one of these old Cyrillic letters.
+  private static final int UNFOLDABLE_MIN = 0x1C80;
+
+  private static final int UNFOLDABLE_MAX = 0x1C88;
+  private static final Pattern CASE_FLAG = Pattern.compile("\\(\\?[a-zA-Z]*i");
+
+  /// One character of a pattern: by its number, or as it is, or escaped.
+  private static final Pattern CHARACTER =
+      Pattern.compile("(?s)\\\\x\\{0*([0-9A-Fa-f]{1,6})\\}|\\\\?(.)");
+
   private LogSearches() {}
 
   /// Compiles a pattern, whose matches take linear time.
@@ -35,6 +45,10 @@ public final class LogSearches {
       throw new IllegalArgumentException(
           "the pattern has %d characters; the limit is %d"
               .formatted(text.length(), PATTERN_CHARS_MAX));
+    }
+    if ((asked.getIgnoreCase() || CASE_FLAG.matcher(text).find()) && hasUnfoldable(text)) {
+      throw new IllegalArgumentException(
+          "the pattern can't ignore case, because it includes one of U+1C80 to U+1C88");
     }
     try {
       if (estimatedSize(text) <= ESTIMATE_MAX) {
@@ -51,6 +65,25 @@ public final class LogSearches {
     }
     throw new IllegalArgumentException(
         "the pattern repeats too much: use * or + in place of large counts");
+  }
+
+  /// Whether a pattern names an unfoldable letter, or may have a range around one.
+  private static boolean hasUnfoldable(String text) {
+    var afterBracket = false;
+    var last = 0;
+    var beforeLast = 0;
+    for (var each = CHARACTER.matcher(text); each.find(); ) {
+      var number = each.group(1);
+      var high = number == null ? each.group(2).codePointAt(0) : Integer.parseInt(number, 16);
+      var low = afterBracket && last == '-' ? Math.min(beforeLast, high) : high;
+      if (low <= UNFOLDABLE_MAX && high >= UNFOLDABLE_MIN) {
+        return true;
+      }
+      afterBracket |= high == '[';
+      beforeLast = last;
+      last = high;
+    }
+    return false;
   }
 
   /// RE2/J expands nested repetitions without a limit, so `((a{999}){999}){999}` would use up the

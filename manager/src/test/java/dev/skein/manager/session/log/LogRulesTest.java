@@ -61,6 +61,22 @@ final class LogRulesTest {
   }
 
   @Test
+  @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void lettersWhoseCaseTheLibraryFoldsForEverAreRefused() {
+    for (var text : List.of("ᲀ", "\\x{01c88}", "[\\x{80}-\\x{ffff}]", "[a-一]", "[a-\\一]")) {
+      var ignoring = LogPattern.newBuilder().setText(text).setIgnoreCase(true).build();
+      assertThatIllegalArgumentException()
+          .isThrownBy(() -> LogSearches.compile(ignoring))
+          .withMessageContaining("can't ignore case");
+      assertThatIllegalArgumentException()
+          .isThrownBy(() -> matches("(?si:" + text + ")", ""))
+          .withMessageContaining("can't ignore case");
+    }
+    assertThat(matches("[\\x{80}-\\x{ffff}]", "ᲀ")).isTrue();
+    assertThat(matches("(?i)error-错[一-龥][а-я]", "ERROR-错误Я")).isTrue();
+  }
+
+  @Test
   void aReceiverHasAProtocolAHostAndAPort() {
     for (var good :
         List.of("", "tcp://10.0.0.1:514", "tls://logs.example.com:6514", "tls://[::1]:1")) {

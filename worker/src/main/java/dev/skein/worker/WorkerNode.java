@@ -8,6 +8,7 @@ import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Networks;
+import dev.skein.model.SystemAuthorities;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;
@@ -182,7 +183,13 @@ public final class WorkerNode implements AutoCloseable {
     logs =
         new LogStore(
             config.directory().resolve(KEPT_LOGS), this::tasks, runtimes.all(), config.clock());
-    forwarder = new LogForwarder(logs, config.hostname(), config.nodeId(), config.nanoTime());
+    forwarder =
+        new LogForwarder(
+            logs,
+            config.hostname(),
+            config.nodeId(),
+            SystemAuthorities.bundle(System.getenv()),
+            config.nanoTime());
     takeover =
         Thread.ofPlatform()
             .name("worker-takeover")

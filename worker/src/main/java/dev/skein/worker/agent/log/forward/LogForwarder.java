@@ -5,6 +5,7 @@ import dev.skein.proto.v1.LogSettings;
 import dev.skein.worker.agent.log.LogStore;
 import dev.skein.worker.agent.log.StoredLog;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
@@ -37,6 +38,7 @@ public final class LogForwarder implements AutoCloseable {
   private static final long TURN_BYTES = 1 << 20;
 
   private final SyslogRecords records;
+  private final Path authorities;
   private final LongSupplier nanoTime;
   private volatile LogSettings settings = LogSettings.getDefaultInstance();
   private volatile String error = "";
@@ -50,7 +52,10 @@ public final class LogForwarder implements AutoCloseable {
   private String unreadable = "";
 
   /// @param host the node's host name
-  public LogForwarder(LogStore store, String host, String nodeId, LongSupplier nanoTime) {
+  /// @param authorities the file with the CAs that the node trusts
+  public LogForwarder(
+      LogStore store, String host, String nodeId, Path authorities, LongSupplier nanoTime) {
+    this.authorities = authorities;
     unsent = new UnsentLines(store);
     records = new SyslogRecords(host, nodeId);
     this.nanoTime = nanoTime;
@@ -113,7 +118,7 @@ public final class LogForwarder implements AutoCloseable {
     var out = new SyslogConnection();
     try (out) {
       connection = out;
-      out.open(to);
+      out.open(to, authorities);
       fill(out, to);
       out.confirm();
       unsent.confirm();
@@ -121,7 +126,7 @@ public final class LogForwarder implements AutoCloseable {
       batchBytes =
           Math.clamp(quick ? batchBytes * 2 : batchBytes / 2, BATCH_BYTES_MIN, BATCH_BYTES_MAX);
       return unreadable;
-    } catch (IOException e) {
+    } catch (IOException | RuntimeException e) {
       unsent.rewind();
       batchBytes = BATCH_BYTES_MIN;
       return out.reason(e);

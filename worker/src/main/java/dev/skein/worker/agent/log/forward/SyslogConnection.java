@@ -1,6 +1,7 @@
 package dev.skein.worker.agent.log.forward;
 
 import dev.skein.model.LogSettingRules;
+import dev.skein.model.SystemAuthorities;
 import dev.skein.proto.v1.LogSettings;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -8,6 +9,7 @@ import java.net.Proxy;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
+import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.time.Duration;
@@ -16,6 +18,8 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// One connection to a syslog receiver, for at most [#LIFETIME].
 ///
@@ -26,6 +30,7 @@ final class SyslogConnection implements AutoCloseable {
 
   static final Duration LIFETIME = Duration.ofSeconds(60);
 
+  private static final Logger LOG = LoggerFactory.getLogger(SyslogConnection.class);
   private static final int CONNECT_MILLIS = 10_000;
 
   /// How long to watch for a receiver that has closed first, or refuses what it gets.
@@ -35,7 +40,8 @@ final class SyslogConnection implements AutoCloseable {
   private final CompletableFuture<Boolean> expired = new CompletableFuture<>();
   private Socket socket = tcp;
 
-  void open(LogSettings settings) throws IOException {
+  /// @param authorities the node's bundle, for settings without a CA
+  void open(LogSettings settings, Path authorities) throws IOException {
     var _ =
         expired
             .completeOnTimeout(true, LIFETIME.toSeconds(), TimeUnit.SECONDS)
@@ -50,7 +56,7 @@ final class SyslogConnection implements AutoCloseable {
     if (LogSettingRules.isTls(receiver)) {
       var tls =
           (SSLSocket)
-              context(settings)
+              context(settings, authorities)
                   .getSocketFactory()
                   .createSocket(tcp, host, receiver.getPort(), true);
       var parameters = tls.getSSLParameters();
@@ -61,14 +67,15 @@ final class SyslogConnection implements AutoCloseable {
     }
   }
 
-  private static SSLContext context(LogSettings settings) throws IOException {
+  private static SSLContext context(LogSettings settings, Path authorities) throws IOException {
     try {
-      if (settings.getForwardCa().isEmpty()) {
-        return SSLContext.getDefault();
-      }
+      var trusted =
+          settings.getForwardCa().isEmpty()
+              ? SystemAuthorities.read(authorities, LOG::debug)
+              : LogSettingRules.roots(settings);
       var roots = KeyStore.getInstance(KeyStore.getDefaultType());
       roots.load(null, null);
-      for (var root : LogSettingRules.roots(settings)) {
+      for (var root : trusted) {
         roots.setCertificateEntry("root-" + roots.size(), root);
       }
       var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
@@ -108,7 +115,7 @@ final class SyslogConnection implements AutoCloseable {
   }
 
   /// Says why one of the methods has failed.
-  String reason(IOException failure) {
+  String reason(Exception failure) {
     return expired.getNow(false)
         ? "the receiver has not read the lines within %d s".formatted(LIFETIME.toSeconds())
         : String.valueOf(failure.getMessage());

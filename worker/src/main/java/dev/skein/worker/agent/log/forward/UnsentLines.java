@@ -85,7 +85,11 @@ final class UnsentLines {
       var all = bytes < bytesMax;
       taken.put(stored, new Mark(offsets, all ? length : -1, all && ended, ++turns));
     } catch (NoSuchFileException e) {
-      LOG.debug("the log of task {} has just expired", stored.origin().getTaskId(), e);
+      // It has just expired, or a crash has left its directory without the files.
+      LOG.debug("the log of task {} is gone", stored.origin().getTaskId(), e);
+      if (stored.live() == null) {
+        taken.put(stored, new Mark(mark(stored).offsets, -1, true, ++turns));
+      }
     }
     return entries;
   }

@@ -42,7 +42,12 @@ final class LogForwarderTest {
   }
 
   private LogForwarder forwarder() {
-    return new LogForwarder(node.store(), "w 1", "n1", () -> System.nanoTime() * SPEED);
+    return new LogForwarder(
+        node.store(),
+        "w 1",
+        "n1",
+        directory.resolve("bundle.pem"),
+        () -> System.nanoTime() * SPEED);
   }
 
   @AfterEach
@@ -91,6 +96,33 @@ final class LogForwarderTest {
 
   private static String lines(int from, int to) {
     return String.join("\n", numbers(from, to)) + "\n";
+  }
+
+  @Test
+  void withoutACaTheNodesAuthoritiesAreTrusted() throws Exception {
+    var settings = serve(true).toBuilder().clearForwardCa().build();
+    Files.copy(rsyslog.root(), directory.resolve("bundle.pem"));
+    node.run("t1", "line\n");
+    forwarder.configure(settings);
+
+    await("the line has come", () -> texts().contains("line"));
+  }
+
+  @Test
+  void anUnexpectedFailureIsReported() throws Exception {
+    forwarder.configure(LogSettings.newBuilder().setForward("no address").build());
+
+    await("it is told", () -> forwarder.error().contains("tcp://HOST:PORT"));
+  }
+
+  @Test
+  void aKeptLogWithoutFilesDoesNotWaitForEver() throws Exception {
+    Files.createDirectories(directory.resolve("kept/t1.0"));
+    var unsent = new UnsentLines(node.store());
+
+    assertThat(unsent.take(unsent.waiting().getFirst(), 1_000)).isEmpty();
+    unsent.confirm();
+    assertThat(unsent.waiting()).isEmpty();
   }
 
   @ParameterizedTest

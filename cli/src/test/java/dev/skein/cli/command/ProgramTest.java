@@ -548,6 +548,35 @@ class ProgramTest {
   }
 
   @Test
+  void anOlderDaemonGivesThePresentLogsSinceATimeAndSearchesNothing() {
+    skein
+        .on("GET /services/web", SERVICE)
+        .on(
+            "GET /services/s1abcdefghijklmnop/logs",
+            () -> Answer.stream("x", frame(1, "hello\n").getBytes(StandardCharsets.ISO_8859_1)));
+    Result since = skein.run("service", "logs", "--raw", "--since", "5m", "web");
+    assertThat(since.code()).isZero();
+    assertThat(since.out()).isEqualTo("hello\n");
+    assertThat(since.err()).contains("too old to find the logs of former tasks");
+    assertThat(skein.requestLines().getLast()).contains("mnop/logs?", "since=");
+
+    Result grep = skein.run("service", "logs", "--grep", "x", "web");
+    assertThat(grep.code()).isEqualTo(1);
+    assertThat(grep.err()).contains("too old for --grep");
+  }
+
+  @Test
+  void theLogsOfAnUnknownNameAreAnError() {
+    var missing = "{\"message\":\"not found\"}";
+    skein
+        .on("GET /services/gone", () -> Answer.json(404, missing))
+        .on("GET /tasks/gone", () -> Answer.json(404, missing));
+    Result result = skein.run("service", "logs", "gone");
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.err()).contains("no such task or service: gone");
+  }
+
+  @Test
   void aNoticeInTheLogsIsNoFailure() {
     String frames = frame(4, "node n2 was removed\n") + frame(1, "hello\n");
     skein

@@ -287,6 +287,28 @@ final class LogsTest {
   }
 
   @Test
+  void aFollowedSearchContinuesWithTheNextLeaderWithoutRepeats() throws Exception {
+    var w1 = worker("w1");
+    lab.service("s1", List.of("sh", "-c", "echo noise; echo out of $SKEIN_TASK_ID"));
+    complete("t1", "s1", w1);
+    reap("t1", w1);
+    complete("t2", "s1", w1);
+    var first = search("s1-name", "out", FOLLOW);
+    lab.await("both lines have come", () -> first.lines.size() == 2);
+    var request = LogsRequest.newBuilder().setResumed(true).setOptions(FOLLOW);
+    request.getOptionsBuilder().addAllPositions(first.positions.of(_ -> true));
+    request.getOptionsBuilder().getPatternBuilder().setText("out");
+    request.getSearchBuilder().addSources("s1-name");
+    reap("t2", w1);
+    complete("t3", "s1", w1);
+
+    var next = new Client();
+    ControlGrpc.newStub(control).logs(request.build(), next);
+    lab.await("the new line has come", () -> next.texts().contains("out of t3"));
+    assertThat(next.texts()).containsExactly("out of t3");
+  }
+
+  @Test
   void anOlderNodeThatIgnoresThePatternIsNamedAndGivesNoLine() throws Exception {
     lab.node("old", dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);
     lab.service("s1", List.of("true"));

@@ -18,6 +18,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -130,7 +131,11 @@ public final class LogStore {
 
   /// Deletes the kept logs that are beyond a limit.
   public void prune() {
-    for (var log : takeExpired()) {
+    prune(KEPT_MAX);
+  }
+
+  void prune(int keptMax) {
+    for (var log : takeExpired(keptMax)) {
       try {
         FileTree.delete(log.directory());
       } catch (IOException e) {
@@ -139,25 +144,33 @@ public final class LogStore {
     }
   }
 
-  private synchronized List<StoredLog> takeExpired() {
+  private synchronized List<StoredLog> takeExpired(int keptMax) {
     load();
     var limits = settings;
     if (limits == null || kept.isEmpty()) {
       return List.of();
     }
-    var bytes = kept.stream().mapToLong(log -> log.about().getBytes()).sum();
+    var bytes = bytes(kept);
     var share = (directory.toFile().getUsableSpace() + bytes) / FREE_SHARE;
     var bytesMax = Math.min(LogSettingRules.keepBytes(limits), share);
     var oldest = clock.instant().minus(LogSettingRules.keepFor(limits));
-    var expired = new ArrayList<StoredLog>();
+    // A log that can never fit must not push out the others first.
+    Predicate<StoredLog> tooLarge = log -> log.about().getBytes() > bytesMax;
+    var expired = new ArrayList<>(kept.stream().filter(tooLarge).toList());
+    kept.removeIf(tooLarge);
+    bytes -= bytes(expired);
     while (!kept.isEmpty()
         && (bytes > bytesMax
-            || kept.size() > KEPT_MAX
+            || kept.size() > keptMax
             || !Times.instant(kept.element().about().getRemovedAt()).isAfter(oldest))) {
       bytes -= kept.element().about().getBytes();
       expired.add(kept.remove());
     }
     return expired;
+  }
+
+  private static long bytes(Collection<StoredLog> logs) {
+    return logs.stream().mapToLong(log -> log.about().getBytes()).sum();
   }
 
   /// Reads what earlier daemons have kept, at the first use.

@@ -3,8 +3,10 @@ package dev.skein.worker.agent.log;
 import static dev.skein.worker.runtime.log.LogStream.STDOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.KeptLog;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.proto.v1.LogSubscription;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -92,6 +94,60 @@ final class LogStoreTest {
     assertThat(tasks()).containsExactly("a");
     prune(LogSettings.newBuilder().setKeepFor(Times.proto(Duration.ZERO)));
     assertThat(directory.resolve("kept")).isEmptyDirectory();
+  }
+
+  @Test
+  void aLogAboveTheLimitPushesOutNoOther() throws Exception {
+    node.run("small", "line\n");
+    node.run("large", "x".repeat(999_999) + "\n");
+
+    prune(LogSettings.newBuilder().setKeepBytes(500_000));
+    assertThat(tasks()).containsExactly("small");
+  }
+
+  /// Writes only the description of a kept log.
+  private void describe(String id, long bytes) throws IOException {
+    var about = KeptLog.newBuilder().setBytes(bytes);
+    about.setRemovedAt(Times.timestamp(node.pass(Duration.ofSeconds(1))));
+    about.getOriginBuilder().setTaskId(id);
+    var kept = Files.createDirectories(directory.resolve("kept").resolve(id));
+    ChecksummedFile.write(kept.resolve("about"), about.build().toByteArray(), false);
+  }
+
+  @Test
+  void keptLogsTakeAQuarterOfTheSpaceThatWouldBeFree() throws Exception {
+    var free = directory.toFile().getUsableSpace();
+    describe("old", free / 4);
+    describe("new", free / 4);
+
+    prune(LogSettings.newBuilder().setKeepBytes(Long.MAX_VALUE));
+    assertThat(tasks()).containsExactly("new");
+  }
+
+  @Test
+  void theNumberOfKeptLogsIsLimited() throws Exception {
+    for (var task = 0; task < 3; task++) {
+      describe("t" + task, 1);
+    }
+
+    node.store().configure(LogSettings.getDefaultInstance());
+    node.store().prune(2);
+    assertThat(tasks()).containsExactly("t1", "t2");
+  }
+
+  @Test
+  void nothingButTheOutputIsKeptOfATask() throws Exception {
+    node.start("t1", "");
+    node.write("t1", STDOUT, "line\n");
+    for (var place : List.of("t1", "t1/log", "t1/times")) {
+      Files.writeString(directory.resolve(place).resolve("secret"), "password");
+    }
+    node.remove("t1");
+
+    try (var files = Files.walk(directory.resolve("kept"))) {
+      assertThat(files.filter(Files::isRegularFile).map(file -> file.getFileName().toString()))
+          .containsOnly("about", "stdout", "stderr");
+    }
   }
 
   @Test

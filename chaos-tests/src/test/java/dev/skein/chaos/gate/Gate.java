@@ -72,6 +72,9 @@ final class Gate {
   /// Time between two calls through one node.
   private static final Duration CALL_PAUSE = Duration.ofMillis(100);
 
+  /// A light load has pauses that are this many times as long.
+  private static final int LIGHT = 10;
+
   private static final int LOST_CALLS_TOLD_MAX = 10;
 
   private final Path launcher;
@@ -80,6 +83,7 @@ final class Gate {
   private final boolean crowd;
   private final Consumer<String> says;
   private final Matrix matrix = new Matrix();
+  private int slowness = 1;
 
   /// @param launcher the `skein` script of the build under test
   /// @param directory for the remains of a failing run
@@ -91,6 +95,11 @@ final class Gate {
     this.seed = seed;
     this.crowd = crowd;
     this.says = says;
+  }
+
+  /// Lets the clients rest longer, for a run that only checks the problems.
+  void lighten() {
+    slowness = LIGHT;
   }
 
   /// The result of a run.
@@ -166,8 +175,8 @@ final class Gate {
             KEYS,
             WORKLOAD_PREFIX,
             ANSWER_SECONDS,
-            PAUSE);
-    var pause = CALL_PAUSE.dividedBy(lab.nodes().size());
+            PAUSE.multipliedBy(slowness));
+    var pause = CALL_PAUSE.multipliedBy(slowness).dividedBy(lab.nodes().size());
     try (var history = OperationHistory.to(directory.resolve("history.jsonl"));
         var workload = Workload.start(settings, managers, history, System::nanoTime);
         var monitor =

@@ -120,9 +120,11 @@ public final class GateMain {
           throw new IllegalArgumentException("--only \"" + only + "\" matches no row of this run");
         }
       }
-      var result =
-          new Gate(top.resolve("skein"), directory, options.seed, only == null, says)
-              .run(options.brief ? 2 : 3, steps(rows, options));
+      var gate = new Gate(top.resolve("skein"), directory, options.seed, only == null, says);
+      if (options.problems) {
+        gate.lighten();
+      }
+      var result = gate.run(options.brief ? 2 : 3, steps(rows, options));
       says.accept("");
       says.accept(result.matrix().text(result.verdicts()));
       var defects = options.brief ? SHORT_DEFECTS : List.of(Defect.values());

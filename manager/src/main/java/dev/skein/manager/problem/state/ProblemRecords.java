@@ -75,8 +75,14 @@ public final class ProblemRecords {
     }
     var lasting = new ArrayList<Problem>();
     var bytes = 0;
+    // A cause may be younger than a problem that follows from it.
+    var causes =
+        problems.stream()
+            .filter(each -> hasLasted(each, now))
+            .map(Problem::getCausedBy)
+            .collect(Collectors.toSet());
     for (var problem : problems) {
-      if (!isWithin(LASTING, Times.instant(problem.getSince()), now)) {
+      if (hasLasted(problem, now) || causes.contains(problem.getId())) {
         bytes += problem.getSerializedSize();
         if (bytes <= BYTES_MAX) {
           lasting.add(problem.toBuilder().clearMutedUntil().build());
@@ -96,6 +102,10 @@ public final class ProblemRecords {
         : ChangeSets.update(
             Kinds.PROBLEM_RECORD,
             record.toBuilder().clearProblems().addAllProblems(lasting).build());
+  }
+
+  private static boolean hasLasted(Problem problem, Instant now) {
+    return !isWithin(LASTING, Times.instant(problem.getSince()), now);
   }
 
   /// A time that is far ahead comes from a wrong clock, and delays nothing.

@@ -8,6 +8,7 @@ import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.query.RouteListing;
+import dev.skein.manager.route.state.RouteReplicas;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceCondition;
 import dev.skein.manager.service.state.SlotHistory;
@@ -87,9 +88,15 @@ final class ViewContext {
         .min(Comparator.comparingInt(each -> ConditionCounts.rank(each.getCondition())));
   }
 
-  /// Returns the condition of the service's tasks, or of its problems if that is worse.
+  /// Returns the condition of the service's tasks, or of its problems if that is worse. A service
+  /// whose route does not answer yet is still changing.
   Condition condition(Service service) {
-    var own = standing(service).condition;
+    var ofTasks = standing(service).condition;
+    var awaitsRoute =
+        ofTasks == Condition.CONDITION_HEALTHY
+            && service.getSpec().getRoutesCount() > 0
+            && !RouteReplicas.of(state, service, now).starting().isEmpty();
+    var own = awaitsRoute ? Condition.CONDITION_CHANGING : ofTasks;
     return impairment(service)
         .map(Problem::getCondition)
         .filter(other -> ConditionCounts.rank(other) < ConditionCounts.rank(own))

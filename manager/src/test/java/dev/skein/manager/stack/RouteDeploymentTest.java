@@ -9,10 +9,12 @@ import static java.time.Duration.ofSeconds;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.dashboard.ViewFixture;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.model.RouteText;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Problem;
@@ -82,6 +84,22 @@ class RouteDeploymentTest extends StackWorld {
     assertThat(message()).startsWith("route shop.test does not answer: Replica web.1 refuses");
     assertThat(problems()).map(Problem::getId).containsExactly("route-unanswered/shop.test");
     assertThat(problems().getFirst().getRepair()).contains("--route-add shop.test:80,tls=off web");
+  }
+
+  @Test
+  void thePageCallsAServiceHealthyOnlyWhileItsRouteAnswers() throws Exception {
+    start();
+    try (var page = new ViewFixture(world)) {
+      probed(result(ROUTE_PROBE_RESULT_REFUSES));
+      assertThat(page.service("web").getService().getCondition())
+          .isEqualTo(Condition.CONDITION_CHANGING);
+      world.pass(ofSeconds(90));
+      assertThat(page.service("web").getService().getCondition())
+          .isEqualTo(Condition.CONDITION_FAILING);
+      probed(result(ROUTE_PROBE_RESULT_ANSWERS));
+      assertThat(page.service("web").getService().getCondition())
+          .isEqualTo(Condition.CONDITION_HEALTHY);
+    }
   }
 
   @Test

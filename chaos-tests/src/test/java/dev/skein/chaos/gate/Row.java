@@ -184,7 +184,7 @@ public record Row(
               Target.LEADER,
               2000,
               4000,
-              List.of(Map.of(), Map.of("kbit", "100")),
+              List.of(Map.of(), Map.of("kbit", "100"), Map.of("kbit", "10")),
               2,
               0,
               SLOW_OR_LOST),

@@ -273,13 +273,14 @@ class ControlCoreTest {
     for (var set : sets) {
       var stopped =
           set.getChangesList().stream()
-              .filter(Change::hasTaskDesired)
-              .map(change -> world.task(change.getTaskDesired().getTaskId()).getSlot());
+              .map(change -> change.getUpdate().getTask())
+              .filter(task -> task.getDesiredState() == TaskState.TASK_STATE_SHUTDOWN)
+              .map(Task::getSlot);
       var created =
           set.getChangesList().stream()
               .filter(Change::hasCreate)
               .map(change -> change.getCreate().getTask().getSlot());
-      assertThat(stopped).containsExactlyInAnyOrderElementsOf(created.toList());
+      assertThat(stopped).isNotEmpty().containsExactlyInAnyOrderElementsOf(created.toList());
     }
   }
 

@@ -95,9 +95,14 @@ public record Row(
   private static final Raises CLOCK = raises(PROBLEM_TYPE_CLOCK_WRONG);
   private static final Raises WITNESS = raises(PROBLEM_TYPE_REPLICAS_FAILING).of("witness-.*");
 
-  /// A leader with a bad network either leads slowly, or is replaced and then hardly heard.
+  /// A leader with a bad network either leads slowly, or is replaced. Then it is hardly heard, or
+  /// its mesh reaches no replica in time.
   private static final Raises SLOW_OR_LOST =
-      raises(PROBLEM_TYPE_SLOW_WRITES, PROBLEM_TYPE_MANAGER_UNREACHABLE, PROBLEM_TYPE_NODE_DOWN)
+      raises(
+              PROBLEM_TYPE_SLOW_WRITES,
+              PROBLEM_TYPE_MANAGER_UNREACHABLE,
+              PROBLEM_TYPE_NODE_DOWN,
+              PROBLEM_TYPE_PORT_REFUSES)
           .of(".*");
 
   private static final Expectation SILENCE = new Expectation.Silence();

@@ -139,6 +139,12 @@ class VolumeLocatorTest {
   void aReplicaStartsOnlyAfterTheTaskThatRanOnWhileItsNodeWasCutOff() {
     var old = world.slot("db", 1);
     world.nodeState("z", NodeState.NODE_STATE_DOWN).settle().pass(Duration.ofMinutes(1));
+    // Without the update, the old task would go on.
+    world
+        .update(
+            "db",
+            spec -> spec.setTaskTemplate(spec.getTaskTemplate().toBuilder().setForceUpdate(1)))
+        .settle();
 
     world
         .nodeState("z", NodeState.NODE_STATE_READY)

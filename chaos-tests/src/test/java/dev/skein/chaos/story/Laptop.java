@@ -123,7 +123,7 @@ final class Laptop implements AutoCloseable {
             "HTTP_PROXY",
             "http://localhost:3128",
             "NO_PROXY",
-            "registry.test",
+            "registry.test," + ADDRESS,
             RegistryConfig.DIRECTORIES_VARIABLE,
             servers.resolve("certs.d").toString()));
   }

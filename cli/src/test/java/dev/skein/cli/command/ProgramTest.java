@@ -566,6 +566,18 @@ class ProgramTest {
   }
 
   @Test
+  void emptyLogsPointToTheTasksThatAreGone() {
+    skein
+        .on("GET /services/web", SERVICE)
+        .on("GET /services/s1abcdefghijklmnop/logs", () -> Answer.stream("x", new byte[0]));
+    Result result = skein.run("service", "logs", "web");
+    assertThat(result.code()).isZero();
+    assertThat(result.out()).isEmpty();
+    assertThat(result.err()).contains("--all also shows the tasks that are gone");
+    assertThat(skein.run("service", "logs", "--tail", "0", "web").err()).isEmpty();
+  }
+
+  @Test
   void theLogsOfAnUnknownNameAreAnError() {
     var missing = "{\"message\":\"not found\"}";
     skein

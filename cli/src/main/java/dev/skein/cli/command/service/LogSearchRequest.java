@@ -46,7 +46,11 @@ public record LogSearchRequest(String stack, List<String> sources) {
       absent = e;
     }
     if (absent == null && !needed && arguments.text("since", "").isEmpty()) {
-      return ServiceLogsCommand.print(context, arguments, paths);
+      var hadLine = ServiceLogsCommand.print(context, arguments, paths);
+      if (!hadLine && !arguments.is("follow") && !arguments.text("tail", "all").equals("0")) {
+        arguments.warn("no present task has a line; --all also shows the tasks that are gone");
+      }
+      return ExitCode.SUCCESS;
     }
     try {
       ServiceLogsCommand.print(context, arguments, query(context, arguments));
@@ -67,7 +71,8 @@ public record LogSearchRequest(String stack, List<String> sources) {
                 + " cluster");
       }
       arguments.warn("this manager or the leader is too old to find the logs of former tasks");
-      return ServiceLogsCommand.print(context, arguments, paths);
+      ServiceLogsCommand.print(context, arguments, paths);
+      return ExitCode.SUCCESS;
     }
   }
 

@@ -10,7 +10,6 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
@@ -87,7 +86,9 @@ public final class ServiceLogsCommand {
 
   /// Prints the logs of the services or tasks at these paths of the API: in turn, or all at once
   /// when it follows them.
-  static int print(CommandContext context, Arguments arguments, List<String> paths)
+  ///
+  /// @return whether there was a line
+  static boolean print(CommandContext context, Arguments arguments, List<String> paths)
       throws IOException {
     try (EngineClient names = context.client()) {
       Writer writer = new Writer(context, arguments, names);
@@ -98,8 +99,8 @@ public final class ServiceLogsCommand {
           copy(context.client(), query(context, arguments, path), writer::write);
         }
       }
+      return writer.hadLine;
     }
-    return ExitCode.SUCCESS;
   }
 
   /// Prints the answer to one request for logs.
@@ -202,6 +203,7 @@ public final class ServiceLogsCommand {
     private final EngineClient client;
     private final Map<String, String> nodes = new HashMap<>();
     private int width;
+    private boolean hadLine;
 
     /// Whether the last frame ended within a line, which the next one continues.
     private boolean inLine;
@@ -224,6 +226,7 @@ public final class ServiceLogsCommand {
         context.err().flush();
         return true;
       }
+      hadLine = true;
       PrintStream out = frame.stream() == LogFrames.STDERR ? context.err() : context.out();
       int written = 0;
       if (!inLine && !arguments.is("raw")) {

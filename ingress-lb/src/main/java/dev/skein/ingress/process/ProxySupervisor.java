@@ -252,13 +252,15 @@ public final class ProxySupervisor {
     if (lent.isEmpty() || (isServed() && !outages.keepsFailing())) {
       return Optional.empty();
     }
+    var before = lastEnd.isEmpty() ? "" : ", and the one before it has ended: " + lastEnd;
     // One reason for a whole series, because the managers store every new one.
     var reason =
         outages.keepsFailing()
             ? "the HTTP proxy keeps failing" + (lastEnd.isEmpty() ? "" : ": " + lastEnd)
             : links.stream().anyMatch(link -> !link.retiring && link.serving)
                 ? "the HTTP proxy does not answer"
-                : Objects.requireNonNullElse(failure(), "the HTTP proxy is still starting");
+                : Objects.requireNonNullElse(
+                    failure(), "the HTTP proxy is still starting" + before);
     return Optional.of(
         ProxyOutage.newBuilder().setReason(reason).setOverdue(outages.isOverdue()).build());
   }

@@ -312,6 +312,21 @@ class ProxyProcessTest {
   }
 
   @Test
+  void aSlowStartNamesTheEndOfTheProxyBeforeIt() throws Exception {
+    var pause = "-XX:+UnlockDiagnosticVMOptions -XX:+PauseAtStartup -XX:PauseAtStartupFile=";
+    var mesh = daemon(pause + node.resolve("paused"));
+    var _ = mesh.route(routing());
+    mesh.apply(table(service()));
+    Await.until("its JVM waits", () -> Files.exists(node.resolve("paused")));
+    assertThat(mesh.proxyOutage().orElseThrow().getReason()).endsWith("still starting");
+
+    Signals.send(directory.withStarting().getFirst(), Signal.KILL);
+    Await.until(
+        "the reason names the end",
+        () -> mesh.proxyOutage().orElseThrow().getReason().contains("before it has ended: "));
+  }
+
+  @Test
   void portsThatCannotBeServedAreReported() throws Exception {
     try (var _ = new ServerSocket(httpPort, 1, HERE)) {
       var mesh = daemon("-XX:+NoSuchOption");

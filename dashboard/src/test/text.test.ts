@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { href, placeOf } from "../main/web/router";
 import { bytes, command, cpu, sentence, tokenIn } from "../main/web/text/format";
 import { LINE_CHARS_MAX, logReader } from "../main/web/text/logLines";
-import { grouped } from "../main/web/text/problems";
+import { grouped, stopsRoute } from "../main/web/text/problems";
 import { prose, repairParts, repeats, settingOf } from "../main/web/text/prose";
 
 const PREFIX = "2026-01-02T03:04:05.678Z com.docker.swarm.task.id=t,com.docker.swarm.task.name=a%2Cb.1 ";
@@ -141,4 +141,10 @@ test("each problem is shown once, under its first cause", () => {
     groups.map(({ cause, consequences }) => [cause, ...consequences].map(({ ID }) => ID).join(" ")),
     ["node route web", "alone", "a", "b"],
   );
+});
+
+test("a route does not fail with one node's proxy", () => {
+  const proxy = { Condition: "failing", Kind: "node" };
+  assert(!stopsRoute([proxy, { Condition: "degraded", Kind: "route" }]));
+  assert(stopsRoute([proxy, { Condition: "failing", Kind: "route" }]));
 });

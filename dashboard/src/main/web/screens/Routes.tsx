@@ -3,6 +3,7 @@ import { useWatch } from "../api/hooks";
 import type { Condition, Schema } from "../api/types";
 import { href, useParam } from "../router";
 import { capital, number } from "../text/format";
+import { stopsRoute } from "../text/problems";
 import { prose } from "../text/prose";
 import { Card, Command, Empty, Loaded, Page } from "../ui/Page";
 import { WhatIsWrong } from "../ui/Problems";
@@ -53,7 +54,7 @@ export function RouteTable({ routes, isSearched }: { routes: Schema["RouteSummar
 function conditionOf(route: Schema["RouteSummary"]): Condition {
   const { HealthyReplicas: healthy = 0, WantedReplicas: wanted = 0, Problems = [], Unanswered } = route;
   if (wanted === 0) return "idle";
-  if (Problems.length > 0) return Problems.some(({ Condition }) => Condition === "failing") ? "failing" : "degraded";
+  if (Problems.length > 0) return stopsRoute(Problems) ? "failing" : "degraded";
   return healthy >= wanted && !Unanswered ? "healthy" : "changing";
 }
 

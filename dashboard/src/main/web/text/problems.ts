@@ -25,3 +25,8 @@ export function grouped<P extends Linked>(problems: P[]): { cause: P; consequenc
   }
   return [...groups].map(([cause, consequences]) => ({ cause, consequences }));
 }
+
+/** Whether a route with these problems fails. Other nodes serve in place of one, or the route has its own problem. */
+export function stopsRoute(problems: { Condition?: string; Kind?: string }[]): boolean {
+  return problems.some(({ Condition, Kind }) => Condition === "failing" && Kind !== "node");
+}

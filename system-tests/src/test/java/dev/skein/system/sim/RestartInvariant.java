@@ -8,6 +8,7 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
@@ -15,7 +16,9 @@ import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /// A restart is no death: a node whose restart was confirmed does not go down, and a lost task is
@@ -24,13 +27,23 @@ final class RestartInvariant {
   /// The tasks that were given up with their nodes, by the ids of their successors.
   private final Map<String, Task> lost = new HashMap<>();
 
+  /// The nodes that were drained since they were last ready. A drain ends the wait for a restart.
+  private final Set<String> drained = new HashSet<>();
+
   /// @param isAwaited whether a node has nothing but a confirmed restart against it
   void check(Commit commit, Predicate<String> isAwaited) {
     for (var change : commit.changes()) {
       if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var _, var after)
           && after != null) {
+        if (after.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+          drained.add(after.getId());
+        } else if (NodeStates.isReady(after)) {
+          drained.remove(after.getId());
+        }
         require(
-            !NodeStates.isDown(after) || !isAwaited.test(after.getId()),
+            !NodeStates.isDown(after)
+                || drained.contains(after.getId())
+                || !isAwaited.test(after.getId()),
             "node %s is down during its restart",
             after.getId());
       } else if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)

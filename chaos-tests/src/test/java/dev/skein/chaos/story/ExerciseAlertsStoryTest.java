@@ -147,7 +147,9 @@ class ExerciseAlertsStoryTest {
               assertThat(skein("node ls --format {{.Status}}").ok().lines())
                   .containsSubsequence("Down", "Down"));
     }
-    assertThat(skein("alert ls -q").ok().text()).isEmpty();
+    // An image that a switched-off node held lacks a copy until another node has fetched it.
+    Await.until(
+        "no problem is left", WITHIN, () -> assertThat(skein("alert ls -q").ok().text()).isEmpty());
     Await.until("the goal is reached", WITHIN, () -> skein(SUBMIT).ok());
   }
 

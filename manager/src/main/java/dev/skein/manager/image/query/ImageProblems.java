@@ -4,6 +4,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_IMAGE_COPIES;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.model.NodeStates;
@@ -33,14 +34,15 @@ public final class ImageProblems {
   }
 
   public static List<Problem> of(Observation seen) {
-    return scarce(seen.state()).stream().flatMap(image -> of(seen.state(), image)).toList();
+    return scarce(seen.state()).stream().flatMap(image -> of(seen, image)).toList();
   }
 
-  private static Stream<Problem> of(ClusterState state, Image image) {
+  private static Stream<Problem> of(Observation seen, Image image) {
+    var state = seen.state();
     var down =
         image.getHoldersList().stream()
             .flatMap(holder -> Stream.ofNullable(state.node(holder.getNodeId())))
-            .filter(NodeStates::isDown)
+            .filter(node -> NodeStates.isDown(node) && !NodeProblems.mayBeOff(seen, node))
             .findFirst();
     var fails =
         image.getHoldersList().stream()

@@ -39,7 +39,7 @@ public final class NodeProblems {
 
   /// A drained worker may be switched off, and so may a paused one without tasks, which is how a
   /// consolidation leaves it.
-  private static boolean mayBeOff(Observation seen, Node node) {
+  public static boolean mayBeOff(Observation seen, Node node) {
     return !node.hasManagerStatus()
         && switch (node.getSpec().getAvailability()) {
           case NODE_AVAILABILITY_DRAIN -> true;

@@ -1,0 +1,5 @@
+/// `skein cluster`.
+@NullMarked
+package dev.skein.cli.command.cluster;
+
+import org.jspecify.annotations.NullMarked;

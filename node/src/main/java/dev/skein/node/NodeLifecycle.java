@@ -235,7 +235,7 @@ final class NodeLifecycle implements AutoCloseable {
   }
 
   SwarmJoiner joiner(KeyPair keys) {
-    return new SwarmJoiner(files, options.hostname(), keys, this::newMember);
+    return new SwarmJoiner(files, workers.description(), keys, this::newMember);
   }
 
   /// Makes this node the only manager of its swarm.

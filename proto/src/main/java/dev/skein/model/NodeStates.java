@@ -32,6 +32,12 @@ public final class NodeStates {
     return isDown(node) || node.getStatus().getMessage().startsWith(RESTART_MESSAGE);
   }
 
+  /// The address from which the leader sees the node. Behind NAT, that is not the advertised one.
+  public static String outerAddress(Node node) {
+    var status = node.getStatus();
+    return status.getSeenAddr().isEmpty() ? status.getAddr() : status.getSeenAddr();
+  }
+
   public static boolean isActive(Node node) {
     return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE;
   }

@@ -1,6 +1,8 @@
 package dev.skein.model;
 
+import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.TunnelSettings;
+import org.jspecify.annotations.Nullable;
 
 /// Names and defaults of the WireGuard tunnel that encrypts all traffic between a cluster's nodes.
 public final class Tunnels {
@@ -15,5 +17,12 @@ public final class Tunnels {
   /// The UDP port of every node.
   public static int port(TunnelSettings settings) {
     return settings.getPort() == 0 ? DEFAULT_PORT : settings.getPort();
+  }
+
+  /// Why a node can't take part in the tunnel; null if it can.
+  public static @Nullable String lack(NodeDescription node) {
+    return node.getCapabilitiesList().stream().anyMatch(each -> each.getName().equals(CAPABILITY))
+        ? Networks.lack(node, CAPABILITY)
+        : "its release of Skein is too old: update Skein there";
   }
 }

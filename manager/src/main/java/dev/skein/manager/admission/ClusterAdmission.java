@@ -15,6 +15,7 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.admission.ClusterRoutingRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ExtensionFields;
+import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.FeatureLevels;
@@ -51,7 +52,12 @@ record ClusterAdmission(SecureRandom random) {
           request.getKeepBeyondDocker()
               ? ExtensionFields.kept(cluster.getSpec(), request.getSpec())
               : request.getSpec();
+      if (!spec.hasTunnel() && cluster.getSpec().hasTunnel()) {
+        // No client switches encryption off by dropping a field that it does not know.
+        spec = spec.toBuilder().setTunnel(cluster.getSpec().getTunnel()).build();
+      }
       check(spec);
+      TunnelRules.checkChange(state, spec.getTunnel());
       ClusterRoutingRules.checkChange(state, spec.getRouting());
       ApiPortRules.checkChange(state, spec);
       updated.setSpec(spec);

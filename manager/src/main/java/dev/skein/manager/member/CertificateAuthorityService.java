@@ -11,6 +11,7 @@ import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.manager.session.dispatch.ReportedAddress;
 import dev.skein.manager.session.feed.ReportSanitizer;
+import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.RootCertificates;
 import dev.skein.model.Times;
@@ -161,6 +162,7 @@ public final class CertificateAuthorityService
     Admission.requireValid(spec.build());
     var now = clock.instant();
     var known = joining(state, request.getCsr());
+    TunnelRules.checkJoin(state, known.getId(), request);
     var node =
         known.toBuilder()
             .setSpec(spec)

@@ -184,7 +184,7 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
           Status.UNAUTHENTICATED.withDescription("a session needs a node's certificate"),
           new Metadata());
     }
-    var stream = new AgentStream(keys.incrementAndGet(), caller.nodeId(), out);
+    var stream = new AgentStream(keys.incrementAndGet(), caller.nodeId(), Caller.SOURCE.get(), out);
     out.disableAutoRequest();
     out.setOnReadyHandler(() -> current.writable(stream));
     out.setOnCancelHandler(() -> current.closed(stream, false));

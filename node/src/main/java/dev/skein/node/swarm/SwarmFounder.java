@@ -8,8 +8,10 @@ import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.NodeSubject;
+import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
+import dev.skein.model.Tunnels;
 import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.certificate.SelfIssuer;
@@ -32,6 +34,7 @@ import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.TunnelSettings;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.IdSource;
 import dev.skein.state.StoreException;
@@ -73,6 +76,7 @@ public record SwarmFounder(
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
     var settings = DataPathRules.of(request);
     requireUsable(addresses);
+    requireTunnel(request.getSpec().getTunnel(), settings.getDataPathPort());
     var now = SystemClock.WALL.instant();
     var root = RootAuthority.create(now, random);
     if (request.getSpec().getEncryptionConfig().getAutoLockManagers()) {
@@ -108,6 +112,7 @@ public record SwarmFounder(
     requireUsable(addresses);
     var now = SystemClock.WALL.instant();
     var cluster = RestoredState.cluster(backup, request, now, random);
+    requireTunnel(cluster.getSpec().getTunnel(), cluster.getDataPathPort());
     var identity = firstIdentity(cluster, now);
     if (!asked.getDropNodes()) {
       // The old managers know only the backup's root.
@@ -175,6 +180,18 @@ public record SwarmFounder(
     var problem = addresses.problem();
     if (!problem.isEmpty()) {
       throw new ApiException(400, problem);
+    }
+  }
+
+  private void requireTunnel(TunnelSettings tunnel, int dataPathPort) {
+    var lack = tunnel.getEnabled() ? Tunnels.lack(workers.description()) : null;
+    if (lack != null) {
+      throw new ApiException(400, "this node can't encrypt the traffic between nodes: " + lack);
+    }
+    try {
+      TunnelRules.check(tunnel, dataPathPort);
+    } catch (Rejection e) {
+      throw new ApiException(400, String.valueOf(e.getMessage()));
     }
   }
 
@@ -258,6 +275,11 @@ public record SwarmFounder(
           400,
           "DefaultAddrPool, SubnetSize and DataPathPort are those of the swarm that goes on: leave"
               + " them out");
+    }
+    if (request.getSpec().hasTunnel()) {
+      throw new ApiException(
+          400,
+          "the swarm keeps its encryption; change it afterwards: skein swarm update --encrypt");
     }
     requireValid(request);
   }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import dev.skein.api.http.ApiException;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.model.Defaults;
+import dev.skein.model.Tunnels;
 import dev.skein.model.UserText;
 import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
@@ -15,6 +16,7 @@ import dev.skein.node.member.SwarmMember;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.JoinRequest;
+import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import io.grpc.Status;
@@ -33,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 /// @param members creates a member without starting it
 public record SwarmJoiner(
     DaemonFiles files,
-    String hostname,
+    NodeDescription self,
     KeyPair keys,
     BiFunction<NodeRecord, NodeIdentity, SwarmMember> members) {
 
@@ -74,10 +76,13 @@ public record SwarmJoiner(
     var asked =
         IssueCertificateRequest.newBuilder()
             .setAvailability(request.getAvailability())
-            .setHostname(hostname)
+            .setHostname(self.getHostname())
             .setAddr(addresses.advertiseHost())
             .setEphemeral(request.getEphemeral())
             .setManagerProblem(problem);
+    self.getCapabilitiesList().stream()
+        .filter(each -> each.getName().equals(Tunnels.CAPABILITY))
+        .forEach(asked::setTunnel);
     if (request.hasEphemeralAfter()) {
       asked.setEphemeralAfter(request.getEphemeralAfter());
     }

@@ -107,7 +107,7 @@ final class SimulatedManager {
       return;
     }
     sessions.put(session.key, session);
-    perform(dispatcher.opened(session.key, session.worker.id(), hello, clock()));
+    perform(dispatcher.opened(session.key, session.worker.id(), "", hello, clock()));
   }
 
   void received(SimulatedSession session, AgentMessage message) {

@@ -65,6 +65,10 @@ public final class SwarmCommands {
   private static final Flag SNAPSHOT_INTERVAL =
       Flag.uint("snapshot-interval", "Log entries between Raft snapshots");
 
+  private static final Flag ENCRYPT =
+      Flag.bool("encrypt", "Send all traffic between nodes through WireGuard");
+  private static final Flag ENCRYPT_PORT =
+      Flag.uint("encrypt-port", "UDP port of the encrypted traffic; 2377 at first");
   private static final Flag AUTO_REBALANCE =
       Flag.bool("auto-rebalance", "Rebalance when a node joins or returns");
   public static final Flag EPHEMERAL =
@@ -131,6 +135,8 @@ public final class SwarmCommands {
             SNAPSHOT_INTERVAL.byDefault("10000"),
             STRATEGY.byDefault("spread"),
             SwarmUnlockCommands.AUTOLOCK,
+            ENCRYPT,
+            ENCRYPT_PORT,
             POOL,
             POOL_MASK,
             DATA_PORT,
@@ -185,6 +191,8 @@ public final class SwarmCommands {
     arguments.copy("auto-rebalance", spec, "Orchestration.AutoRebalance");
     arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
     arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
+    arguments.copy("encrypt", spec, "Tunnel.Enabled");
+    arguments.copy("encrypt-port", spec, "Tunnel.Port");
     ClusterBackupFlags.apply(spec, arguments);
     ClusterLogFlags.apply(spec, arguments);
     ClusterRoutingFlags.apply(spec, arguments);
@@ -361,6 +369,8 @@ public final class SwarmCommands {
             SNAPSHOT_INTERVAL,
             STRATEGY,
             AUTO_REBALANCE,
+            ENCRYPT,
+            ENCRYPT_PORT,
             Flag.string("name", "string", "The swarm's name in notifications"),
             SwarmUnlockCommands.AUTOLOCK)
         .flags(ClusterBackupFlags.all())
@@ -370,6 +380,7 @@ public final class SwarmCommands {
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
             "skein swarm update --auto-rebalance",
+            "skein swarm update --encrypt",
             "skein swarm update --log-keep-for 30d --log-forward tls://logs.example.com:6514",
             "skein swarm update --acme-agree-terms --acme-email admin@example.com",
             "skein swarm update --backup-schedule @daily --backup-dir /backups --backup-secret"

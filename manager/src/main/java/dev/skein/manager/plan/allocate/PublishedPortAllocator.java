@@ -4,8 +4,10 @@ import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
+import dev.skein.model.Tunnels;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Service;
@@ -141,6 +143,7 @@ final class PublishedPortAllocator {
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpPort(routing)));
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpsPort(routing)));
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, ApiPortSettings.settings(state).getPort()));
+      hostPorts.add(new Port(Protocol.PROTOCOL_UDP, Tunnels.port(ClusterTunnel.settings(state))));
       for (var service : state.services().values()) {
         for (var port : service.getEndpoint().getPortsList()) {
           if (!ServicePorts.isHostMode(port)) {

@@ -20,6 +20,7 @@ import dev.skein.manager.service.restart.SharedNamespacePlanner;
 import dev.skein.manager.service.restart.StandbyPlanner;
 import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.stack.StackPlanner;
+import dev.skein.manager.tunnel.plan.TunnelPlanner;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeClaimPlanner;
@@ -48,6 +49,7 @@ public final class Planners {
         claims,
         new VolumeJobReaper(),
         new CaRotationPlanner(),
+        new TunnelPlanner(),
         new PortPlanner(),
         new AddressPlanner(),
         new CronJobPlanner(),

@@ -10,13 +10,16 @@ import org.jspecify.annotations.Nullable;
 /// @param nodeId empty for an anonymous caller
 /// @param role `NODE_ROLE_UNSPECIFIED` for an anonymous caller
 /// @param outOfDate expiry time of a certificate that is not valid now and only allows renewal;
-///     null otherwise
+///   null otherwise
 public record Caller(String nodeId, NodeRole role, @Nullable Instant outOfDate) {
 
   public static final Caller ANONYMOUS = new Caller("", NodeRole.NODE_ROLE_UNSPECIFIED, null);
 
   /// Set by [CallerInterceptor] for the duration of a call.
   public static final Context.Key<Caller> KEY = Context.keyWithDefault("skein-caller", ANONYMOUS);
+
+  /// The IP address that the current call comes from; empty for a loopback address.
+  public static final Context.Key<String> SOURCE = Context.keyWithDefault("skein-source", "");
 
   public static Caller current() {
     return KEY.get();

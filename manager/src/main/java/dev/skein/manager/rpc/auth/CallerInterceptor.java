@@ -15,6 +15,7 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.grpc.Status;
+import java.net.InetSocketAddress;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -155,7 +156,10 @@ public final class CallerInterceptor implements ServerInterceptor {
     // A forwarded call is recorded by the first manager, which knows the caller's address.
     var handler =
         audit != null && certified.equals(connected) ? audit.watching(call, caller, next) : next;
-    var context = Context.current().withValues(Caller.KEY, caller, Principals.CURRENT, principal);
+    var context =
+        Context.current()
+            .withValues(
+                Caller.KEY, caller, Principals.CURRENT, principal, Caller.SOURCE, source(call));
     // The forwarding manager has already counted callers without a certificate.
     if (caller.isManager() || (connected.isMember() && !caller.isMember())) {
       return Contexts.interceptCall(context, call, headers, handler);
@@ -263,5 +267,12 @@ public final class CallerInterceptor implements ServerInterceptor {
     }
     call.close(status, new Metadata());
     return new ServerCall.Listener<>() {};
+  }
+
+  private static String source(ServerCall<?, ?> call) {
+    return call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR) instanceof InetSocketAddress at
+            && !at.getAddress().isLoopbackAddress()
+        ? at.getAddress().getHostAddress()
+        : "";
   }
 }

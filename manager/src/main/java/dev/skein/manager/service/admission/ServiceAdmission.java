@@ -20,6 +20,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
@@ -83,6 +84,7 @@ public final class ServiceAdmission {
               : "");
     }
     checkPublishedPorts(state, id, spec);
+    TunnelRules.checkPorts(state, spec);
     RouteRules.check(state, id, spec);
     warnings.addAll(RouteSecretRules.check(state, ServiceSpec.getDefaultInstance(), spec, now));
     checkTasks(state, 0, spec);
@@ -152,6 +154,7 @@ public final class ServiceAdmission {
     }
     checkReplicas(service.getSpec(), spec);
     checkPublishedPorts(state, service.getId(), spec);
+    TunnelRules.checkPorts(state, spec);
     RouteRules.check(state, service.getId(), spec);
     warnings.addAll(RouteSecretRules.check(state, service.getSpec(), spec, now));
     checkTasks(state, tasks(service.getSpec()), spec);

@@ -16,13 +16,17 @@ public final class AgentStream {
 
   final long key;
   final String nodeId;
+  final String source;
   private final ServerCallStreamObserver<DispatcherMessage> out;
   private final ArrayDeque<DispatcherMessage> queue = new ArrayDeque<>();
   private boolean ended;
 
-  public AgentStream(long key, String nodeId, ServerCallStreamObserver<DispatcherMessage> out) {
+  /// @param source the IP address that the session comes from, or empty
+  public AgentStream(
+      long key, String nodeId, String source, ServerCallStreamObserver<DispatcherMessage> out) {
     this.key = key;
     this.nodeId = nodeId;
+    this.source = source;
     this.out = out;
   }
 

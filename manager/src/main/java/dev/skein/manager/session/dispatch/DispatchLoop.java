@@ -122,7 +122,9 @@ public final class DispatchLoop {
             return;
           }
           streams.put(stream.key, stream);
-          perform(core.opened(stream.key, stream.nodeId, hello.getHello(), clock.instant()));
+          perform(
+              core.opened(
+                  stream.key, stream.nodeId, stream.source, hello.getHello(), clock.instant()));
           stream.request(1);
           if (streams.containsKey(stream.key)) {
             listener.sessionOpened(stream.nodeId);

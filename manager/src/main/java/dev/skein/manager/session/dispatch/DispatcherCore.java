@@ -5,6 +5,8 @@ import dev.skein.manager.route.session.RoutingFeed;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkFeed;
+import dev.skein.manager.tunnel.session.TunnelFeed;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.manager.volume.session.VolumeFeed;
 import dev.skein.model.Defaults;
@@ -55,6 +57,7 @@ public final class DispatcherCore {
   private final ConnectionDrains drains;
   private final MeshTable mesh;
   private final NetworkFeed networks;
+  private final TunnelFeed tunnel;
   private final RoutingFeed routing;
   private final VolumeFeed volumes;
   private final HeartbeatMonitor heartbeats;
@@ -83,10 +86,11 @@ public final class DispatcherCore {
             state,
             (nodeId, update) ->
                 sessions.send(nodeId, DispatcherMessage.newBuilder().setNetworks(update)));
+    tunnel = new TunnelFeed(sessions, state);
     routing = new RoutingFeed(sessions, state, () -> mesh.wakeAt() == null);
     volumes = new VolumeFeed(sessions, state);
     // A node gets the messages of one event in this order.
-    feeds = List.of(routing, volumes, new ImageFeed(sessions));
+    feeds = List.of(tunnel, routing, volumes, new ImageFeed(sessions));
     drains = new ConnectionDrains(state, mesh, networks, sessions::mayBeSignalled, now);
     managers = managers(state);
   }
@@ -102,7 +106,9 @@ public final class DispatcherCore {
   ///
   /// @param session a number not used before
   /// @param nodeId the node of the caller's certificate
-  public List<DispatchEffect> opened(long session, String nodeId, AgentHello hello, Instant now) {
+  /// @param source the IP address that the session comes from; empty if it tells nothing
+  public List<DispatchEffect> opened(
+      long session, String nodeId, String source, AgentHello hello, Instant now) {
     var node = state.node(nodeId);
     if (node == null) {
       var reason = "node %s is not a member of this swarm (any more)".formatted(nodeId);
@@ -118,6 +124,12 @@ public final class DispatcherCore {
               .formatted(HeartbeatMonitor.SESSIONS_AT_ONCE, timing.period());
       return refuse(session, Status.Code.RESOURCE_EXHAUSTED, reason, now);
     }
+    var refusal = ClusterTunnel.refusal(state, hello.getDescription());
+    if (refusal != null) {
+      // The description tells users why the node stays away.
+      described(nodeId, hello.getDescription());
+      return refuse(session, Status.Code.INVALID_ARGUMENT, refusal, now);
+    }
     var earlier = sessions.of(nodeId);
     if (earlier != null) {
       end(earlier, Status.Code.ABORTED, "the node has opened another session", now);
@@ -126,7 +138,7 @@ public final class DispatcherCore {
     opened.featureLevel = hello.getDescription().getFeatureLevel();
     opened.hasRoutes = servesRoutes(opened);
     sessions.open(opened);
-    heartbeats.opened(nodeId, hello.getAddr(), now);
+    heartbeats.opened(nodeId, hello.getAddr(), source, now);
     if (hello.getShutdown()) {
       heartbeats.shutsDown(nodeId);
     }
@@ -135,6 +147,7 @@ public final class DispatcherCore {
     }
     described(nodeId, hello.getDescription());
     sessions.accept(opened, timing.period());
+    tunnel.subscribe(nodeId, opened.featureLevel);
     networks.subscribe(nodeId, hello.getDescription());
     sessions.send(opened, DispatcherMessage.newBuilder().setNode(node));
     sessions.send(opened, DispatcherMessage.newBuilder().setManagers(managers));

@@ -1,9 +1,11 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.network.PeerAddressConflicts;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.Defaults;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
+import dev.skein.model.NumericAddress;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
@@ -12,6 +14,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
+import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,6 +25,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -51,6 +55,7 @@ final class HeartbeatMonitor {
   private final Consumer<String> probe;
   private DispatcherTiming timing;
   private int featureLevel;
+  private TunnelPhase tunnelPhase;
 
   private record Deadline(Instant at, String nodeId) {}
 
@@ -66,6 +71,7 @@ final class HeartbeatMonitor {
     private @Nullable Instant queuedAt;
     private @Nullable NodeDescription description;
     private @Nullable String addr;
+    private String seenAddr = "";
     // End of the quota used up by opened sessions, a heartbeat period each.
     private Instant sharedUntil = Instant.MIN;
     private boolean judged;
@@ -87,6 +93,7 @@ final class HeartbeatMonitor {
     this.warn = warn;
     this.probe = probe;
     this.featureLevel = FeatureLevels.level(state.cluster());
+    this.tunnelPhase = ClusterTunnel.phase(state);
     var usual = standstill ? timing.standstill() : timing.takeover();
     for (var node : state.nodes().values()) {
       var rejoin = timeToRejoin(state.cluster(), node);
@@ -155,9 +162,10 @@ final class HeartbeatMonitor {
     return true;
   }
 
-  void opened(String nodeId, String addr, Instant now) {
+  void opened(String nodeId, String addr, String source, Instant now) {
     var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
     entry.addr = addr;
+    entry.seenAddr = NumericAddress.parse(source).equals(NumericAddress.parse(addr)) ? "" : source;
     entry.unknownAt = null;
     entry.shuttingDown = false;
     become(nodeId, entry, NodeState.NODE_STATE_READY, "");
@@ -387,7 +395,8 @@ final class HeartbeatMonitor {
   /// @param number supplies the next proposal number
   Map<Long, ChangeSet> writes(ClusterState state, Instant now, LongSupplier number) {
     var level = FeatureLevels.level(state.cluster());
-    if (level != featureLevel) {
+    if (level != featureLevel || ClusterTunnel.phase(state) != tunnelPhase) {
+      tunnelPhase = ClusterTunnel.phase(state);
       featureLevel = level;
       entries.keySet().forEach(writes::mark);
     }
@@ -411,12 +420,17 @@ final class HeartbeatMonitor {
               .setState(entry.state)
               .setMessage(entry.message)
               .setShuttingDown(entry.shuttingDown && entry.state != NodeState.NODE_STATE_DOWN);
+      if (awaitsTunnel(entry, node)) {
+        next.setState(NodeState.NODE_STATE_UNKNOWN)
+            .setMessage("the node does not encrypt its traffic yet");
+      }
       if (entry.restartUntil != null && featureLevel >= Feature.FEATURE_PROJECTS_VALUE) {
         next.setRestartUntil(Times.timestamp(entry.restartUntil));
       } else {
         next.clearRestartUntil();
       }
-      if (status.getState() != entry.state || status.getShuttingDown() != next.getShuttingDown()) {
+      if (status.getState() != next.getState()
+          || status.getShuttingDown() != next.getShuttingDown()) {
         next.setSince(Times.timestamp(now));
       }
       status = next.build();
@@ -424,6 +438,9 @@ final class HeartbeatMonitor {
     var addr = entry.addr;
     if (addr != null && !addr.isEmpty() && !status.getAddr().equals(addr)) {
       status = status.toBuilder().setAddr(addr).build();
+    }
+    if (addr != null && featureLevel >= Feature.FEATURE_PROJECTS_VALUE) {
+      status = status.toBuilder().setSeenAddr(entry.seenAddr).build();
     }
     var description = entry.description;
     var wanted = node.toBuilder().setStatus(status);
@@ -439,6 +456,15 @@ final class HeartbeatMonitor {
     }
     var built = PeerAddressConflicts.admitted(state, node, wanted.build(), now);
     return built.equals(node) ? null : built;
+  }
+
+  /// A node that joins an encrypted cluster, or returns to it, is ready for tasks once it encrypts.
+  private boolean awaitsTunnel(Entry entry, Node node) {
+    var description = Objects.requireNonNullElse(entry.description, node.getDescription());
+    return tunnelPhase == TunnelPhase.TUNNEL_PHASE_ON
+        && entry.state == NodeState.NODE_STATE_READY
+        && !NodeStates.isReady(node)
+        && description.getTunnel().getPhase() != tunnelPhase;
   }
 
   /// Handles a write's outcome. Returns false if the proposal is not one of these writes.

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import com.google.protobuf.ByteString;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
@@ -16,6 +17,7 @@ import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NamedGenericResource;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeTunnel;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
@@ -24,7 +26,9 @@ import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.RouteProbeResult;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.proto.v1.TunnelPhase;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +46,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
 
   private static final int FORMER_NODES = 8;
   private static final int LISTENING_PORTS = 8;
+  private static final int PEERS = 16;
   private static final int WIREGUARD_KEY_BYTES = 32;
 
   // ---- Node descriptions
@@ -98,8 +103,35 @@ record NodeReportSanitizer(ReportSanitizer intake) {
           .setReason(intake.line("reason", outage.getReason(), ReportSanitizer.WORD_CHARS))
           .setOverdue(outage.getOverdue());
     }
+    if (told.hasTunnel()) {
+      taken.setTunnel(tunnel(told.getTunnel()));
+    }
     networks(told, taken);
     return taken.build();
+  }
+
+  private NodeTunnel tunnel(NodeTunnel told) {
+    return NodeTunnel.newBuilder()
+        .setKey(key(told.getKey()))
+        .setNextKey(key(told.getNextKey()))
+        .setPhaseValue(told.getPhase() == TunnelPhase.UNRECOGNIZED ? 0 : told.getPhaseValue())
+        .setError(intake.line("error", told.getError(), ReportSanitizer.TEXT_CHARS))
+        .addAllUnreachedNodeIds(peers(told.getUnreachedNodeIdsList()))
+        .addAllRelayedNodeIds(peers(told.getRelayedNodeIdsList()))
+        .setMtu((int) intake.amount("MTU", told.getMtu()))
+        .build();
+  }
+
+  private static List<String> peers(List<String> ids) {
+    return ids.stream().filter(ReportSanitizer::isWord).distinct().limit(PEERS).toList();
+  }
+
+  private ByteString key(ByteString told) {
+    if (told.isEmpty() || told.size() == WIREGUARD_KEY_BYTES) {
+      return told;
+    }
+    intake.remark("a WireGuard key of %d bytes", told.size());
+    return ByteString.EMPTY;
   }
 
   /// Other nodes put these values into their kernels and name servers.
@@ -112,11 +144,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     } else if (!told.getDataPathAddr().isEmpty()) {
       intake.remark("a data path address that is no IP address");
     }
-    if (told.getWireguardKey().size() == WIREGUARD_KEY_BYTES) {
-      taken.setWireguardKey(told.getWireguardKey());
-    } else if (!told.getWireguardKey().isEmpty()) {
-      intake.remark("a WireGuard key of %d bytes", told.getWireguardKey().size());
-    }
+    taken.setWireguardKey(key(told.getWireguardKey()));
     taken.addAllContainerNetworks(
         intake.some(
             "networks of containers",

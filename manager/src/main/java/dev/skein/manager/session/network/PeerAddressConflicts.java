@@ -1,5 +1,6 @@
 package dev.skein.manager.session.network;
 
+import com.google.protobuf.ByteString;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
@@ -11,11 +12,13 @@ import dev.skein.state.ClusterState;
 import java.net.InetAddress;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /// Resolves conflicts between the data addresses and WireGuard keys that nodes report. Each belongs
 /// to the node that had it first, so that no node can take or cut another's encrypted traffic.
@@ -35,10 +38,48 @@ public final class PeerAddressConflicts {
             .anyMatch(other -> key.equals(other.getDescription().getWireguardKey()))) {
       node.getDescriptionBuilder().clearWireguardKey();
     }
-    if (keepsTimes(state) && !address(reported).equals(address(before))) {
+    var added =
+        tunnelKeys(reported).filter(each -> tunnelKeys(before).noneMatch(each::equals)).toList();
+    if (!added.isEmpty()
+        && state.nodes().values().stream()
+            .flatMap(PeerAddressConflicts::tunnelKeys)
+            .anyMatch(added::contains)) {
+      node.getDescriptionBuilder()
+          .getTunnelBuilder()
+          .clearKey()
+          .clearNextKey()
+          .setError("another node has its key");
+    }
+    if (keepsTimes(state) && !addresses(reported).equals(addresses(before))) {
       node.setDataPathSince(Times.timestamp(now));
     }
     return node.build();
+  }
+
+  private static Stream<ByteString> tunnelKeys(Node node) {
+    var tunnel = node.getDescription().getTunnel();
+    return Stream.of(tunnel.getKey(), tunnel.getNextKey()).filter(key -> !key.isEmpty());
+  }
+
+  /// A node's advertised address, and then its data address if that differs.
+  public static List<InetAddress> addresses(Node node) {
+    return Stream.of(NumericAddress.parse(node.getStatus().getAddr()), address(node))
+        .flatMap(Optional::stream)
+        .distinct()
+        .toList();
+  }
+
+  /// The node that each address leads to inside the tunnel. A node that is down yields to one that
+  /// is not, and a worker to a manager, which may have been restored in the worker's place.
+  public static Map<InetAddress, Node> owners(ClusterState state) {
+    var owners = new HashMap<InetAddress, Node>();
+    state.nodes().values().stream()
+        .sorted(
+            Comparator.comparing(NodeStates::isDown)
+                .thenComparing(node -> !node.hasManagerStatus())
+                .thenComparing(PeerAddressConflicts::since))
+        .forEach(node -> addresses(node).forEach(address -> owners.putIfAbsent(address, node)));
+    return owners;
   }
 
   /// The nodes that take part in overlay networks, by id. WireGuard gives an address to the last

@@ -192,7 +192,7 @@ public final class DispatchWorld {
   public long open(String node, AgentHello.Builder hello) {
     var session = ++sessions;
     sent.put(session, new ArrayList<>());
-    perform(core.opened(session, node, hello.build(), now));
+    perform(core.opened(session, node, "", hello.build(), now));
     return session;
   }
 

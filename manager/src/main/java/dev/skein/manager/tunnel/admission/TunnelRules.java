@@ -1,0 +1,117 @@
+package dev.skein.manager.tunnel.admission;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+import static dev.skein.manager.rpc.Rejection.precondition;
+
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.network.PeerAddressConflicts;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
+import dev.skein.model.NodeStates;
+import dev.skein.model.NumericAddress;
+import dev.skein.model.RouteCheck;
+import dev.skein.model.Tunnels;
+import dev.skein.proto.v1.IssueCertificateRequest;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TunnelPhase;
+import dev.skein.proto.v1.TunnelSettings;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.stream.Stream;
+
+/// Validates the tunnel's settings, and the services and joining nodes of a cluster that has it.
+public final class TunnelRules {
+  private static final int REASONS_SHOWN = 10;
+
+  private TunnelRules() {}
+
+  /// Checks the port by itself, and against the two ports of the overlay networks.
+  public static void check(TunnelSettings settings, int dataPathPort) throws Rejection {
+    var port = Tunnels.port(settings);
+    if (port < 0 || port > RouteCheck.PORT_MAX) {
+      throw invalid(
+          "invalid encrypt-port %s: must be between 1 and %d",
+          Integer.toUnsignedString(port), RouteCheck.PORT_MAX);
+    }
+    if (settings.getEnabled() && (port == dataPathPort || port == dataPathPort + 1)) {
+      throw invalid("encrypt-port %d is a port of the overlay networks: choose another one", port);
+    }
+  }
+
+  /// Checks new settings against the cluster's nodes and published ports.
+  public static void checkChange(ClusterState state, TunnelSettings settings) throws Rejection {
+    check(settings, NetworkCatalog.dataPathPort(state));
+    var before = ClusterTunnel.settings(state);
+    var port = Tunnels.port(settings);
+    if (!settings.getEnabled() || (before.getEnabled() && Tunnels.port(before) == port)) {
+      return;
+    }
+    if (ClusterTunnel.phase(state) == TunnelPhase.TUNNEL_PHASE_ON) {
+      throw precondition(
+          "encrypt-port can't change while encryption is on, because a closed port would part all"
+              + " nodes: run \"skein swarm update --encrypt=false\" first");
+    }
+    for (var service : state.services().values()) {
+      if (Stream.concat(
+              service.getSpec().getEndpointSpec().getPortsList().stream(),
+              service.getEndpoint().getPortsList().stream())
+          .anyMatch(each -> ClusterTunnel.needs(settings, each))) {
+        throw invalid(
+            "port %d/udp is already in use by service '%s': choose another one with --encrypt-port",
+            port, service.getSpec().getName());
+      }
+    }
+    requireAbleNodes(state);
+  }
+
+  private static void requireAbleNodes(ClusterState state) throws Rejection {
+    var owners = PeerAddressConflicts.owners(state);
+    var reasons = new ArrayList<String>();
+    for (var node : ClusterTunnel.liveNodes(state)) {
+      var reason = ClusterTunnel.obstacle(node, owners);
+      if (reason != null) {
+        reasons.add("\n  %s: %s".formatted(NodeNames.of(node), reason));
+      }
+    }
+    if (!reasons.isEmpty()) {
+      throw precondition(
+          "%s can't encrypt:%s",
+          reasons.size() == 1 ? "1 node" : reasons.size() + " nodes",
+          String.join("", reasons.stream().sorted().limit(REASONS_SHOWN).toList()));
+    }
+  }
+
+  /// Checks that a service does not publish the tunnel's port.
+  public static void checkPorts(ClusterState state, ServiceSpec spec) throws Rejection {
+    for (var port : spec.getEndpointSpec().getPortsList()) {
+      if (ClusterTunnel.needs(ClusterTunnel.settings(state), port)) {
+        throw invalid(
+            "port '%d/udp' is already in use by the encryption between nodes: publish another one",
+            port.getPublishedPort());
+      }
+    }
+  }
+
+  /// Checks that a joining node can encrypt, and has an address of its own.
+  public static void checkJoin(ClusterState state, String nodeId, IssueCertificateRequest request)
+      throws Rejection {
+    if (!ClusterTunnel.settings(state).getEnabled()) {
+      return;
+    }
+    var refusal =
+        ClusterTunnel.refusal(
+            state, NodeDescription.newBuilder().addCapabilities(request.getTunnel()).build());
+    if (refusal != null) {
+      throw precondition("%s", refusal);
+    }
+    var owner =
+        NumericAddress.parse(request.getAddr())
+            .map(PeerAddressConflicts.owners(state)::get)
+            .orElse(null);
+    if (owner != null && !owner.getId().equals(nodeId) && !NodeStates.isDown(owner)) {
+      throw precondition("this node can't join: %s", ClusterTunnel.taken(request.getAddr(), owner));
+    }
+  }
+}

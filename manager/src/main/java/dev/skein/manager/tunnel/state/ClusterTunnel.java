@@ -1,0 +1,73 @@
+package dev.skein.manager.tunnel.state;
+
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.session.network.PeerAddressConflicts;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Ports;
+import dev.skein.model.Tunnels;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.TunnelPhase;
+import dev.skein.proto.v1.TunnelSettings;
+import dev.skein.state.ClusterState;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Reads the tunnel's settings and members from the state. Pure.
+public final class ClusterTunnel {
+  private ClusterTunnel() {}
+
+  public static TunnelSettings settings(ClusterState state) {
+    var cluster = state.cluster();
+    return cluster == null ? TunnelSettings.getDefaultInstance() : cluster.getSpec().getTunnel();
+  }
+
+  public static TunnelPhase phase(ClusterState state) {
+    var cluster = state.cluster();
+    return cluster == null ? TunnelPhase.TUNNEL_PHASE_OFF : cluster.getTunnelPhase();
+  }
+
+  /// The nodes that are not down.
+  public static List<Node> liveNodes(ClusterState state) {
+    return state.nodes().values().stream().filter(node -> !NodeStates.isDown(node)).toList();
+  }
+
+  /// Whether the tunnel listens at this published port.
+  public static boolean needs(TunnelSettings settings, PortConfig port) {
+    return settings.getEnabled()
+        && Ports.protocol(port) == Protocol.PROTOCOL_UDP
+        && port.getPublishedPort() == Tunnels.port(settings);
+  }
+
+  /// Why a member can't take part in the tunnel; null if it can, or has never connected.
+  ///
+  /// @param owners as [PeerAddressConflicts#owners]
+  public static @Nullable String obstacle(Node node, Map<InetAddress, Node> owners) {
+    for (var address : PeerAddressConflicts.addresses(node)) {
+      var owner = owners.getOrDefault(address, node);
+      if (!owner.equals(node) && !NodeStates.isDown(node)) {
+        return taken(address.getHostAddress(), owner);
+      }
+    }
+    // Managers learn a node's platform when it first connects.
+    return node.getDescription().hasPlatform() ? Tunnels.lack(node.getDescription()) : null;
+  }
+
+  /// Says that another node has an address, and what to do.
+  public static String taken(String address, Node owner) {
+    return "node %s has the address %s already: join with another --advertise-addr; in an encrypted swarm, a worker can have any unused address"
+        .formatted(NodeNames.of(owner), address);
+  }
+
+  /// Why the cluster refuses a node with this description; null if it does not.
+  public static @Nullable String refusal(ClusterState state, NodeDescription node) {
+    var lack = settings(state).getEnabled() ? Tunnels.lack(node) : null;
+    return lack == null
+        ? null
+        : "the swarm encrypts the traffic between its nodes, and this node can't: " + lack;
+  }
+}

@@ -88,6 +88,7 @@ import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.BindException;
+import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -165,7 +166,9 @@ public final class ManagerNode implements AutoCloseable {
             config.raft(), machine, keyring, new Role(), config.random(), config.nanoTime());
     this.store = new RaftStore(raft, machine);
     this.acceptor =
-        new RpcAcceptor(new ConnectionLimiter(config.connectionsMax(), config.nanoTime()));
+        new RpcAcceptor(
+            new ConnectionLimiter(config.connectionsMax(), config.nanoTime()),
+            new InetSocketAddress(config.raft().listenHost(), config.raft().self().port()));
     this.channels = new ManagerChannels(config.client());
     this.leader =
         new LeaderChannel(

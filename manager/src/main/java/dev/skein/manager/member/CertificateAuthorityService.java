@@ -131,7 +131,8 @@ public final class CertificateAuthorityService
       throws StatusException, InterruptedException {
     var cluster = cluster(state);
     var role = roleOf(cluster, request.getToken());
-    if (role == NodeRole.NODE_ROLE_MANAGER && !request.getManagerProblem().isEmpty()) {
+    var harmless = request.getOnlyRaftPortClosed() && cluster.getSpec().getTunnel().getEnabled();
+    if (role == NodeRole.NODE_ROLE_MANAGER && !request.getManagerProblem().isEmpty() && !harmless) {
       throw Rejection.precondition("this node can't be a manager: %s", request.getManagerProblem());
     }
     if (state.nodes().size() >= NODES_MAX) {

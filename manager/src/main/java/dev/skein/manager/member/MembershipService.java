@@ -17,6 +17,7 @@ import dev.skein.proto.v1.RaftPeer;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.StoreException;
+import dev.skein.state.ratis.RaftDialer;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.seal.Keyring;
@@ -124,7 +125,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
   /// attempt to add it times out.
   private void requireReachable(Node node, RaftMember member)
       throws StatusException, InterruptedException {
-    var problem = RaftAddress.problem(member);
+    var problem = RaftAddress.problem(RaftDialer.dialed(member));
     if (problem != null) {
       UnaryResponse.await(roster.note(node.getId(), problem));
       throw UnaryResponse.statusOf(new StoreException.UnavailableException(problem, null));

@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import dev.skein.state.ratis.ConnectionGuard;
 import dev.skein.state.ratis.ConnectionLimiter;
+import dev.skein.state.ratis.RaftDialer;
 import io.grpc.netty.NettyServerBuilder;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -13,22 +14,33 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.handler.ssl.AbstractSniHandler;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import io.netty.util.concurrent.Future;
+import java.net.InetSocketAddress;
+import org.jspecify.annotations.Nullable;
 
-/// Puts a [ConnectionGuard] on each connection to the RPC port, which uses the plain Netty.
+/// Puts a [ConnectionGuard] on each connection to the RPC port, which uses the plain Netty, and
+/// hands those that are meant for Raft to a [RaftRelay].
 ///
 /// A separate thread accepts connections, so that refused ones don't slow down the others.
 public final class RpcAcceptor implements AutoCloseable {
 
   private static final long CLOSE_MS = 1_000;
 
+  /// One TLS record.
+  private static final int HELLO_BYTES_MAX = 16 << 10;
+
   private final ConnectionLimiter limiter;
+  private final InetSocketAddress raft;
   private final EventLoopGroup accepting = group("rpc-accept", 1);
   private final EventLoopGroup serving = group("rpc", 0);
 
-  public RpcAcceptor(ConnectionLimiter limiter) {
+  /// @param raft where this manager's Raft port listens
+  public RpcAcceptor(ConnectionLimiter limiter, InetSocketAddress raft) {
     this.limiter = limiter;
+    this.raft = raft;
   }
 
   /// @param threads 0 for Netty's default, which depends on the number of CPUs
@@ -79,10 +91,12 @@ public final class RpcAcceptor implements AutoCloseable {
     }
   }
 
-  private static final class HandshakeHandler extends ChannelInboundHandlerAdapter {
+  /// Reads the server's name in the handshake, and then leaves the connection to gRPC or to Raft.
+  private final class HandshakeHandler extends AbstractSniHandler<Channel> {
     private final ConnectionGuard guard;
 
     private HandshakeHandler(ConnectionGuard guard) {
+      super(HELLO_BYTES_MAX, 0);
       this.guard = guard;
     }
 
@@ -92,19 +106,41 @@ public final class RpcAcceptor implements AutoCloseable {
       context.fireChannelRegistered();
     }
 
+    /// The channel that takes the connection's bytes: its own, or one to the Raft port.
+    @Override
+    protected Future<Channel> lookup(ChannelHandlerContext context, @Nullable String name) {
+      return RaftDialer.SERVER_NAME.equals(name)
+          ? RaftRelay.open(context.channel(), raft)
+          : context.executor().newSucceededFuture(context.channel());
+    }
+
     /// By the time the first bytes arrive, the server has added its own handlers.
     @Override
-    public void channelRead(ChannelHandlerContext context, Object bytes) {
-      var tls = context.pipeline().get(SslHandler.class);
-      tls.handshakeFuture()
-          .addListener(
-              handshake -> {
-                if (handshake.isSuccess()) {
-                  guard.handshakeSucceeded(tls.engine().getSession(), context.executor());
-                }
-              });
-      context.pipeline().remove(this);
-      context.fireChannelRead(bytes);
+    protected void onLookupComplete(
+        ChannelHandlerContext context, @Nullable String name, Future<Channel> taker) {
+      var pipeline = context.pipeline();
+      if (!taker.isSuccess()) {
+        var _ = context.close();
+        return;
+      }
+      if (RaftDialer.SERVER_NAME.equals(name)) {
+        guard.cancelTimeout();
+        // From the end, so that none of gRPC's handlers learns that the handshake has not happened.
+        while (!equals(pipeline.last())) {
+          pipeline.removeLast();
+        }
+        pipeline.addLast(new RaftRelay(taker.getNow()));
+      } else {
+        var tls = pipeline.get(SslHandler.class);
+        tls.handshakeFuture()
+            .addListener(
+                handshake -> {
+                  if (handshake.isSuccess()) {
+                    guard.handshakeSucceeded(tls.engine().getSession(), context.executor());
+                  }
+                });
+      }
+      pipeline.remove(this);
     }
   }
 }

@@ -80,11 +80,13 @@ public record NodeAddresses(String listenHost, String advertiseHost, int port) {
   /// advertised address don't arrive here. Empty if it could. Takes a few seconds at most.
   ///
   /// The advertised address may belong to another machine that forwards both ports to this one.
-  public String problem() {
+  ///
+  /// @param tunnel whether the cluster is encrypted; other managers then need only the RPC port
+  public String problem(boolean tunnel) {
     for (var tried : List.of(port, raftPort())) {
       try (var server = new ServerSocket()) {
         server.bind(new InetSocketAddress(listenHost, tried));
-        if (!reaches(server, tried)) {
+        if ((tried == port || !tunnel) && !reaches(server, tried)) {
           return "what is sent to the advertised address %s does not arrive at this node, which listens on %s. This machine has %s: choose with --advertise-addr and --listen-addr, or forward ports %d and %d to it"
               .formatted(
                   hostPort(advertiseHost, tried),

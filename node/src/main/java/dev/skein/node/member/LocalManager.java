@@ -21,6 +21,7 @@ import dev.skein.state.SnapshotCodec;
 import dev.skein.state.ratis.GroupBootstrap;
 import dev.skein.state.ratis.OfflineRaftState;
 import dev.skein.state.ratis.RaftConfig;
+import dev.skein.state.ratis.RaftDialer;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftTiming;
 import dev.skein.state.ratis.RaftTls;
@@ -156,7 +157,7 @@ public final class LocalManager {
   /// Starts a new manager unless one runs, and has the Raft group add it.
   void join() throws IOException {
     if (running == null) {
-      var problem = NodeAddresses.of(record.get()).problem();
+      var problem = NodeAddresses.of(record.get()).problem(RaftDialer.usesRpcPorts());
       if (!problem.isEmpty()) {
         group.report(problem);
         throw new IOException("cannot become a manager: " + problem);

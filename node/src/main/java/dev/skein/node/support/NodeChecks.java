@@ -11,6 +11,7 @@ import dev.skein.proto.v1.DiagnoseRequest;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.NetworkDoctorGrpc;
+import dev.skein.state.ratis.RaftDialer;
 import dev.skein.worker.WorkerNode;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -68,7 +69,7 @@ final class NodeChecks {
             "raft",
             () ->
                 atOnce(
-                    manager.raft().members(),
+                    manager.raft().members().stream().map(RaftDialer::dialed).toList(),
                     peer -> MemberChecks.port(peer.address(), ManagerProbe.connect(peer))));
       }
     }

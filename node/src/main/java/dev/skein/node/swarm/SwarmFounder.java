@@ -39,6 +39,7 @@ import dev.skein.state.ClusterBackup;
 import dev.skein.state.IdSource;
 import dev.skein.state.StoreException;
 import dev.skein.state.ratis.OfflineRaftState;
+import dev.skein.state.ratis.RaftDialer;
 import dev.skein.state.seal.UnlockKey;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -75,7 +76,7 @@ public record SwarmFounder(
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
     var settings = DataPathRules.of(request);
-    requireUsable(addresses);
+    requireUsable(addresses, request.getSpec().getTunnel().getEnabled());
     requireTunnel(request.getSpec().getTunnel(), settings.getDataPathPort());
     var now = SystemClock.WALL.instant();
     var root = RootAuthority.create(now, random);
@@ -109,9 +110,9 @@ public record SwarmFounder(
     var request = dropsUnasked ? asked.toBuilder().setDropNodes(true).build() : asked;
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
-    requireUsable(addresses);
     var now = SystemClock.WALL.instant();
     var cluster = RestoredState.cluster(backup, request, now, random);
+    requireUsable(addresses, cluster.getSpec().getTunnel().getEnabled());
     requireTunnel(cluster.getSpec().getTunnel(), cluster.getDataPathPort());
     var identity = firstIdentity(cluster, now);
     if (!asked.getDropNodes()) {
@@ -176,8 +177,8 @@ public record SwarmFounder(
     return founded;
   }
 
-  private static void requireUsable(NodeAddresses addresses) {
-    var problem = addresses.problem();
+  private static void requireUsable(NodeAddresses addresses, boolean tunnel) {
+    var problem = addresses.problem(tunnel);
     if (!problem.isEmpty()) {
       throw new ApiException(400, problem);
     }
@@ -316,7 +317,7 @@ public record SwarmFounder(
       throw new ApiException(400, "turn autolock on afterwards: skein swarm update --autolock");
     }
     stop.run();
-    requireUsable(addresses);
+    requireUsable(addresses, RaftDialer.usesRpcPorts());
     var changed =
         record.toBuilder()
             .mergeFrom(addresses.record())

@@ -69,7 +69,7 @@ public record SwarmJoiner(
     }
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
-    var problem = addresses.problem();
+    var problem = addresses.problem(false);
     if (!problem.isEmpty() && !addresses.isLocal()) {
       throw new ApiException(400, problem);
     }
@@ -79,7 +79,8 @@ public record SwarmJoiner(
             .setHostname(self.getHostname())
             .setAddr(addresses.advertiseHost())
             .setEphemeral(request.getEphemeral())
-            .setManagerProblem(problem);
+            .setManagerProblem(problem)
+            .setOnlyRaftPortClosed(!problem.isEmpty() && addresses.problem(true).isEmpty());
     self.getCapabilitiesList().stream()
         .filter(each -> each.getName().equals(Tunnels.CAPABILITY))
         .forEach(asked::setTunnel);

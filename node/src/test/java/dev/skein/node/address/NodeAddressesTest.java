@@ -16,13 +16,13 @@ final class NodeAddressesTest {
 
   @Test
   void aManagerNeedsBothPortsAndHasToBeReachable() throws IOException {
-    assertThat(NodeAddresses.resolve("127.0.43.2:7387", "").problem()).isEmpty();
-    assertThat(NodeAddresses.resolve("0.0.0.0:7387", "127.0.43.2").problem()).isEmpty();
-    assertThat(NodeAddresses.resolve("127.0.43.2:7387", "127.0.43.3").problem())
+    assertThat(NodeAddresses.resolve("127.0.43.2:7387", "").problem(false)).isEmpty();
+    assertThat(NodeAddresses.resolve("0.0.0.0:7387", "127.0.43.2").problem(false)).isEmpty();
+    assertThat(NodeAddresses.resolve("127.0.43.2:7387", "127.0.43.3").problem(false))
         .contains("127.0.43.3:7387 does not arrive", "127.0.43.2:7387", "(lo)");
     try (var taken = new ServerSocket()) {
       taken.bind(new InetSocketAddress("127.0.43.2", 7388));
-      assertThat(NodeAddresses.resolve("127.0.43.2:7387", "").problem())
+      assertThat(NodeAddresses.resolve("127.0.43.2:7387", "").problem(false))
           .contains("cannot listen on 127.0.43.2:7388");
     }
   }

@@ -96,7 +96,7 @@ final class RaftPortTest {
   }
 
   /// Asks the member for its term.
-  private static Status.Code ask(Channel channel, CallOptions options) {
+  static Status.Code ask(Channel channel, CallOptions options) {
     var method =
         MethodDescriptor.<StringValue, Int64Value>newBuilder()
             .setType(MethodDescriptor.MethodType.UNARY)

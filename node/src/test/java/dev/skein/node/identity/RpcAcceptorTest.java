@@ -29,7 +29,8 @@ final class RpcAcceptorTest {
 
   private final TestAuthority authority = new TestAuthority("c1", NOW);
   private final ConnectionLimiter limiter = new ConnectionLimiter(10_000, () -> 0);
-  private final RpcAcceptor acceptor = new RpcAcceptor(limiter);
+  private final RpcAcceptor acceptor =
+      new RpcAcceptor(limiter, new InetSocketAddress(InetAddress.getLoopbackAddress(), 1));
   private final List<Socket> knocks = new ArrayList<>();
   private Server server;
 

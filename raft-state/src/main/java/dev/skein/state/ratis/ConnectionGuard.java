@@ -72,7 +72,8 @@ public final class ConnectionGuard {
     }
   }
 
-  private void cancelTimeout() {
+  /// Ends the timeout, also for a connection that is handed on to a port with a guard of its own.
+  public void cancelTimeout() {
     if (timeout != null) {
       timeout.cancel(false);
     }

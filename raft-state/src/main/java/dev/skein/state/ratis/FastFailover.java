@@ -160,9 +160,10 @@ final class FastFailover implements ServerInterceptor {
   }
 
   private static boolean refuses(RaftMember member) {
+    RaftMember dialed = RaftDialer.dialed(member);
     int patienceMs = (int) RaftLimits.ELECTION_TURN.toMillis();
     try (Socket socket = new Socket()) {
-      socket.connect(new InetSocketAddress(member.host(), member.port()), patienceMs);
+      socket.connect(new InetSocketAddress(dialed.host(), dialed.port()), patienceMs);
       return false;
     } catch (IOException e) {
       return e instanceof ConnectException;

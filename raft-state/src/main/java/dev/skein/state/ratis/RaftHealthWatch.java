@@ -32,9 +32,11 @@ final class RaftHealthWatch implements AutoCloseable {
 
   private long lastLeaderNanos;
   private long lastAliveNanos;
+  private boolean dialsRpcPorts;
 
   /// When Ratis was last seen running, or busy with its shutdown.
   private long lastClosingNanos;
+
   private volatile boolean closed;
 
   /// @param handOver longest time for a leadership transfer
@@ -90,6 +92,11 @@ final class RaftHealthWatch implements AutoCloseable {
     }
     lastAliveNanos = now;
     lastClosingNanos = now;
+    if (dialsRpcPorts != RaftDialer.usesRpcPorts()) {
+      dialsRpcPorts = !dialsRpcPorts;
+      server.reconnect();
+      server.terms().disconnectAll();
+    }
     if (storage.hangs(log.stored(), log.next() - 1, now) && division.getInfo().isLeader()) {
       giveUpLeadership(log.stored());
     }

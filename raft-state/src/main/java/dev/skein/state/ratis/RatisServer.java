@@ -44,6 +44,7 @@ final class RatisServer implements AutoCloseable {
   /// @throws RaftStorageException if the directory's state must not be served
   RatisServer(RaftConfig config, LongSupplier nanoTime, Consumer<IOException> failure)
       throws IOException {
+    RaftDialer.install();
     this.config = config;
     self = RaftPeerId.valueOf(config.self().id());
     directory = RaftDirectory.open(config);
@@ -100,7 +101,7 @@ final class RatisServer implements AutoCloseable {
   void reconnect() {
     reconnections.incrementAndGet();
     RaftServer.Division member = division();
-    IOException reason = new IOException("there is no leader");
+    IOException reason = new IOException("the connections are renewed");
     for (RaftPeer peer : member.getRaftConf().getAllPeers()) {
       if (!peer.getId().equals(self)) {
         try {

@@ -160,12 +160,19 @@ final class TermService implements ReadIndex.Peers, AutoCloseable {
     }
   }
 
+  /// Ends all requests; later ones use new connections.
+  void disconnectAll() {
+    synchronized (lock) {
+      List.copyOf(connections.keySet()).forEach(this::disconnect);
+    }
+  }
+
   /// Ends all requests.
   @Override
   public void close() {
     synchronized (lock) {
       closed = true;
-      List.copyOf(connections.keySet()).forEach(this::disconnect);
+      disconnectAll();
     }
   }
 }

@@ -1,7 +1,12 @@
 # Sets java to the program of a JDK 25, or to nothing. Sourced by the launcher and by the build; it
 # starts no process but one for each candidate whose version its path does not tell.
 find_jdk() {
-  for home in "${SKEIN_JAVA_HOME:-}" "${JAVA_HOME:-}" /usr/lib/jvm/*25* /opt/*jdk*25* "${HOME:-}"/.sdkman/candidates/java/25*; do
+  registered=
+  [ ! -x /usr/libexec/java_home ] || registered=$(/usr/libexec/java_home -v 25 2>/dev/null) || true
+  # Homebrew's JDKs are neither registered nor in the PATH.
+  for home in "${SKEIN_JAVA_HOME:-}" "${JAVA_HOME:-}" /usr/lib/jvm/*25* /opt/*jdk*25* "${HOME:-}"/.sdkman/candidates/java/25* \
+    "$registered" "${HOMEBREW_PREFIX:-/opt/homebrew}"/opt/openjdk*/libexec/openjdk.jdk/Contents/Home \
+    /usr/local/opt/openjdk*/libexec/openjdk.jdk/Contents/Home /home/linuxbrew/.linuxbrew/opt/openjdk*/libexec; do
     java=$home/bin/java
     [ -n "$home" ] && [ -x "$java" ] && [ -f "$home/release" ] || continue
     while IFS= read -r line; do
@@ -19,6 +24,6 @@ find_jdk() {
 # As find_jdk, but ends the script if there is none.
 need_jdk() {
   find_jdk && return
-  echo "skein: needs a JDK 25 and found none: install one (for example temurin-25-jdk), or set SKEIN_JAVA_HOME" >&2
+  echo "skein: needs a JDK 25 and found none: install one (the package temurin-25-jdk, or 'brew install openjdk@25'), or set SKEIN_JAVA_HOME" >&2
   exit 1
 }

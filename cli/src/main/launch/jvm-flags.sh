@@ -26,9 +26,9 @@ done
 thread_flags='-Djdk.virtualThreadScheduler.parallelism=8'
 daemon_flags="$heap_flags $native_flags $code_flags $thread_flags $server_flags"
 # The properties spare each command a search of all jars, and converters that no option uses. It compiles late and
-# without profiles from the cache, because most commands end before compiling pays.
+# without profiles from the cache, because most commands end before compiling pays. macOS has poll(2), but no epoll.
 client_flags='-XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable
-  -Djdk.reflect.useNativeAccessorOnly=true -Djava.nio.channels.spi.SelectorProvider=sun.nio.ch.EPollSelectorProvider
+  -Djdk.reflect.useNativeAccessorOnly=true -Djava.nio.channels.spi.SelectorProvider=sun.nio.ch.PollSelectorProvider
   -Dpicocli.disable.closures=true -Dpicocli.converters.excludes=.+
   -XX:-AOTRecordTraining -XX:-AOTReplayTraining -XX:CompileThresholdScaling=10 --sun-misc-unsafe-memory-access=allow'
 resident_flags="$client_flags -XX:CompileThresholdScaling=1 -Xmn4m -Xmx96m -XX:-UsePerfData -XX:+DisableAttachMechanism"

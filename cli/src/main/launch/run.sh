@@ -27,6 +27,16 @@ done
 # The client completes every command except chaos.
 [ -z "$completing" ] || [ "$command" = chaos ] || command=__complete
 
+# The client's archive lacks the daemon's libraries.
+case $command in daemon | dev | chaos)
+  if [ -d "$target/packages" ]; then
+    echo "skein: '$command' needs the package for Linux nodes, and this is only the client." \
+      "To make a cluster of your servers, run 'skein cluster create'." >&2
+    exit 1
+  fi
+  ;;
+esac
+
 terminal=false
 [ -t 1 ] && [ "$TERM" != dumb ] && terminal=true
 
@@ -61,13 +71,14 @@ case $command in
 esac
 
 # Naming a missing cache is slower than naming none.
-top_layer=$target/${cache%.aot}-manager.aot
-if [ ! -f "$target/$cache" ]; then
+case $cache in /*) ;; *) cache=$target/$cache ;; esac
+top_layer=${cache%.aot}-manager.aot
+if [ ! -f "$cache" ]; then
   cache=-Xshare:auto
 elif [ "$command" != daemon ]; then
-  cache=-XX:AOTCache=$target/$cache
+  cache=-XX:AOTCache=$cache
 else
-  cache=-XX:SharedArchiveFile=$target/$cache
+  cache=-XX:SharedArchiveFile=$cache
   [ ! -f "$top_layer" ] || cache=$cache:$top_layer
 fi
 export SKEIN_LAUNCHER="$self"

@@ -1,0 +1,101 @@
+# shellcheck shell=sh
+# Debian machines without Java for the tests of the packages: containers that boot systemd, on a private network.
+# A test sources this file, and calls `root_file_system`, `private` and `lan`, then `machine` and `boot` for each machine.
+# Needs root, mmdebstrap and systemd-container. Machine N is called nN and has the address 10.213.0.N.
+
+# root_file_system DIRECTORY [SUITE]: builds a rented server's system unless it exists. What the package depends on is not
+# installed, but apt finds it in a repository on the machine's own disk. This step needs the host's network and its /run.
+root_file_system() {
+  [ ! -d "$1" ] || return 0
+  mkdir -p "$(dirname "$1")"
+  # shellcheck disable=SC2016 # mmdebstrap expands the hook.
+  mmdebstrap -q --variant=apt --include=systemd-sysv,procps,openssh-server,sudo --customize-hook='
+    set -e
+    mkdir -p "$1/srv/repository/partial"
+    APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq install --download-only --no-install-recommends \
+      -o Dir::Cache::Archives="$1/srv/repository" \
+      iproute2 nftables conntrack containerd ca-certificates tini rsync restic wireguard-tools wireguard-go
+    cd "$1/srv/repository" && rm -r partial lock && dpkg-scanpackages . >Packages 2>/dev/null' "${2:-bookworm}" "$1.$$"
+  rm -f "$1.$$"/etc/apt/sources.list.d/* "$1.$$/etc/resolv.conf"
+  echo 'deb [trusted=yes] file:/srv/repository ./' >"$1.$$/etc/apt/sources.list"
+  mv "$1.$$" "$1"
+}
+
+# private ARGUMENTS: runs the test again in a network and with mounts of its own, and makes its directory `work`.
+private() {
+  [ -n "${SKEIN_PRIVATE:-}" ] || SKEIN_PRIVATE=1 exec unshare --net --mount "$0" "$@"
+  work=$(mktemp -d)
+  mount -t tmpfs test "$work"
+  mount -t tmpfs test /run
+  mkdir "$work/shared"
+  machines=
+  trap 'rm -f "$work/loading"; for each in $machines; do halt "$each"; done; wait; umount -R "$work"; rmdir "$work"' EXIT
+  trap 'exit 1' HUP INT TERM
+  # The daemons set up networks in their own namespaces. Containers need cgroups, which a machine may write only in version 2.
+  export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
+  cgroups=/sys/fs/cgroup
+  [ ! -d $cgroups/unified ] || mount --bind $cgroups/unified $cgroups
+  [ ! -d $cgroups/systemd ] || cgroups=$cgroups/systemd
+}
+
+# The network between the machines. The test itself has the address 10.213.0.254.
+lan() {
+  ip link set lo up
+  ip link add lan up type bridge
+  ip address add 10.213.0.254/24 dev lan
+}
+
+# machine N ROOT_FILE_SYSTEM [BRIDGE ADDRESS]: makes machine N, whose files are in $work/nN.
+machine() {
+  cp -a "$2" "$work/n$1"
+  echo "n$1" >"$work/n$1/etc/hostname"
+  echo "127.0.0.1 localhost n$1" >"$work/n$1/etc/hosts"
+  ip netns add "n$1"
+  ip link add "n$1" up master "${3:-lan}" type veth peer name eth0 netns "n$1"
+  ip -n "n$1" address add "${4:-10.213.0.$1}/24" dev eth0
+  ip -n "n$1" link set eth0 up
+  ip -n "n$1" link set lo up
+  machines="$machines $1"
+}
+
+# boot N [OPTION...]: starts machine N, with more options of systemd-nspawn. All machines see $work/shared as /shared.
+boot() {
+  booted=$1
+  shift
+  mkdir -p "$cgroups/skein-test-$$-$booted"
+  sh -c 'echo $$ >"$0/cgroup.procs"; exec "$@"' "$cgroups/skein-test-$$-$booted" \
+    systemd-nspawn -qbD "$work/n$booted" --register=no --keep-unit --network-namespace-path="/run/netns/n$booted" \
+    --capability=all --system-call-filter='@keyring bpf' --bind=/dev/net/tun \
+    --console=read-only --resolv-conf=off --bind="$work/shared:/shared" "$@" \
+    >"$work/$booted.log" 2>&1 &
+  echo $! >"$work/$booted.pid"
+  await on "$booted" 'systemctl is-active multi-user.target'
+}
+
+halt() {
+  [ -f "$work/$1.pid" ] || return 0
+  pid=$(cat "$work/$1.pid")
+  if kill "$pid"; then wait "$pid" || true; fi
+  rm "$work/$1.pid"
+  find /sys/fs/cgroup -depth -type d -path "*/skein-test-$$-$1*" -delete
+}
+
+# on N SCRIPT: runs a script on machine N.
+on() {
+  nsenter -a -t "$(pgrep -P "$(cat "$work/$1.pid")" -x systemd)" env -i HOME=/root PATH=/usr/bin:/usr/sbin sh -ec "$2"
+}
+
+# await COMMAND...: repeats the command until it succeeds, at most 120 times.
+await() {
+  for _ in $(seq 120); do
+    "$@" >/dev/null 2>&1 && return
+    sleep 1
+  done
+  fail "$*"
+}
+
+fail() {
+  for each in $machines; do on "$each" 'journalctl -u skein -n 30' || cat "$work/$each.log" || true; done
+  echo "test: failed: $1" >&2
+  exit 1
+}

@@ -16,6 +16,8 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.ExitCode;
+import dev.skein.manager.plan.schedule.Constraint;
+import dev.skein.manager.plan.schedule.ConstraintException;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.model.UserText;
 import dev.skein.state.seal.BoringSsl;
@@ -40,7 +42,8 @@ class ClientPathTest {
   /// The commands for stacks and images start with all jars, and may use these classes of the
   /// daemon.
   private static final DescribedPredicate<JavaClass> SHARED_WITH_DAEMON =
-      belongToAnyOf(OfflineSpecCheck.class, BoringSsl.class);
+      belongToAnyOf(
+          OfflineSpecCheck.class, BoringSsl.class, Constraint.class, ConstraintException.class);
 
   private static final Set<String> PATH_METHODS =
       Set.of("at", "text", "texts", "pairs", "number", "flag", "array", "object", "make", "set");

@@ -150,7 +150,7 @@ public final class ContextStore {
     if (chosen().equals(name)) {
       choose(DEFAULT);
     }
-    FileTree.delete(own);
+    FileTree.deleteOwn(own);
   }
 
   private static String text(Path file) throws IOException {

@@ -14,6 +14,11 @@ public sealed interface DaemonAddress {
   /// The default port of a `tcp://` endpoint.
   int DEFAULT_TCP_PORT = 2376;
 
+  /// For a user without a daemon or a context.
+  String CLUSTER_ADVICE =
+      "To make a cluster of your servers, run 'skein cluster create'. To use one that exists, run"
+          + " 'skein context create'.";
+
   /// A Unix socket on this host.
   ///
   /// @param path the socket's path
@@ -118,6 +123,12 @@ public sealed interface DaemonAddress {
         if (local != null) {
           return local;
         }
+      }
+      if (own == null) {
+        throw new IllegalArgumentException(
+            "no context is chosen, and neither SKEIN_HOST nor XDG_RUNTIME_DIR is set. "
+                + CLUSTER_ADVICE
+                + DevClusterFinder.sudoAdvice());
       }
     }
     return ofDaemon(flag, environment, root);

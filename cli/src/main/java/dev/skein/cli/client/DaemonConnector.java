@@ -3,7 +3,9 @@ package dev.skein.cli.client;
 import java.io.IOException;
 import java.net.UnknownHostException;
 import java.nio.file.FileSystemException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.StringJoiner;
 import javax.net.ssl.SSLException;
@@ -65,14 +67,20 @@ final class DaemonConnector {
   }
 
   private String advice(IOException e) {
-    if (endpoint instanceof DaemonAddress.Unix) {
+    if (endpoint instanceof DaemonAddress.Unix(String path)) {
       if (login != null && login.token().addresses().isEmpty() && !isDenied(e)) {
         return "The token names no manager, because it was made while no API port was open: set"
             + " SKEIN_HOST=tcp://MANAGER:PORT.";
       }
-      return isDenied(e)
-          ? "You may not use this socket: run as its owner or as root."
-          : "Is the daemon running?" + DevClusterFinder.sudoAdvice();
+      if (isDenied(e)) {
+        return "You may not use this socket: run as its owner or as root.";
+      }
+      // A daemon's socket may be missing for a while, but a laptop has no directory for it either.
+      boolean hasNoDaemon =
+          path.endsWith("/skein/skein.sock") && !Files.exists(Path.of(path).resolveSibling(""));
+      return "Is the daemon running?"
+          + DevClusterFinder.sudoAdvice()
+          + (hasNoDaemon ? " " + DaemonAddress.CLUSTER_ADVICE : "");
     }
     if (endpoint instanceof DaemonAddress.Ssh) {
       return String.valueOf(e.getMessage());

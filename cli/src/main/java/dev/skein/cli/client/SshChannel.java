@@ -17,8 +17,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /// A connection to a daemon through `ssh` and `skein system dial-stdio`. ssh has the terminal and
-/// standard error for its prompts and messages. The connections of a process to one machine share
-/// a login, through ssh's control socket.
+/// standard error for its prompts and messages. The connections of a process to one machine share a
+/// login, through ssh's control socket.
 ///
 /// One thread may read while another writes, and any may close.
 public final class SshChannel implements Closeable {
@@ -68,7 +68,8 @@ public final class SshChannel implements Closeable {
     if (LOGINS.isEmpty()) {
       Runtime.getRuntime().addShutdownHook(new Thread(SshChannel::logOutAtSignal, "log-out"));
     }
-    Path control = Files.createTempDirectory("skein-ssh").resolve("s");
+    // A socket's path has at most 104 bytes on macOS, whose own temporary directory is long.
+    Path control = Files.createTempDirectory(Path.of("/tmp"), "skein-ssh").resolve("s");
     Login login = new Login(endpoint, control, new ArrayList<>());
     LOGINS.add(login);
     // The time ends the login of a process that was killed.
@@ -114,14 +115,13 @@ public final class SshChannel implements Closeable {
     return local;
   }
 
-  /// `setsid` keeps `^C` from it, so that the command decides how its connections end.
+  /// `^C` does not reach it, so that the command decides how its connections end.
   static List<String> session(DaemonAddress.Ssh endpoint, Path control) {
     List<String> words = ssh(endpoint, control, "-T", "-oControlMaster=no", "-oBatchMode=yes");
-    words.addFirst("setsid");
     // The other machine's shell reads the command. A socket's path has no quotes.
     String host = endpoint.socket().isEmpty() ? "" : "'--host=unix://" + endpoint.socket() + "' ";
     words.add(endpoint.program() + " " + host + "system dial-stdio");
-    return words;
+    return ClientSystem.detached(words, System.getenv().getOrDefault("PATH", ""));
   }
 
   private static List<String> ssh(DaemonAddress.Ssh endpoint, Path control, String... options) {

@@ -1,5 +1,7 @@
 package dev.skein.cli.command;
 
+import dev.skein.cli.client.ClientSystem;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.command.access.AuditCommand;
 import dev.skein.cli.command.access.TokenCommands;
 import dev.skein.cli.command.access.UserCommands;
@@ -112,17 +114,26 @@ final class CommandTree {
   }
 
   private static Command provided(String name) {
+    if (!ClientSystem.os().equals("linux")) {
+      return refusal(
+          "Only on Linux.",
+          "'skein " + name + "' runs only on Linux. " + DaemonAddress.CLUSTER_ADVICE);
+    }
     for (CommandProvider provider : ServiceLoader.load(CommandProvider.class)) {
       if (provider.name().equals(name)) {
         return provider.command();
       }
     }
-    return Command.Leaf.of("", "Not in this build.")
+    return refusal("Not in this build.", "This build of skein has no command '" + name + "'.");
+  }
+
+  private static Command refusal(String description, String message) {
+    return Command.Leaf.of("", description)
         .optionsFirst()
         .arguments(0, Integer.MAX_VALUE)
         .does(
             (context, arguments) -> {
-              throw new FailureException("This build of skein has no command '" + name + "'.");
+              throw new FailureException(message);
             });
   }
 }

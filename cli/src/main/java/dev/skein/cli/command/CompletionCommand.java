@@ -35,10 +35,12 @@ final class CompletionCommand {
 
   private static final String BASH =
       """
-      # Completion for skein in bash. Load it: source <(skein completion bash)
+      # Completion for skein in bash. Load it: eval "$(skein completion bash)"
       _skein() {
+        # The bash of macOS would join these words if IFS were set first.
+        local words=("${COMP_WORDS[@]:1:COMP_CWORD}")
         local IFS=$'\\n'
-        COMPREPLY=($(skein __complete "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))
+        COMPREPLY=($(skein __complete "${words[@]}" 2>/dev/null))
       }
       complete -o default -F _skein skein
       """;
@@ -81,7 +83,7 @@ final class CompletionCommand {
     return Leaf.of("bash|zsh|fish", "Print a completion script for a shell.")
         .words("bash", "zsh", "fish")
         .examples(
-            "source <(skein completion bash)",
+            "eval \"$(skein completion bash)\"",
             "source <(skein completion zsh)",
             "skein completion fish | source")
         .readOnly()

@@ -10,7 +10,7 @@ import java.util.Map;
 /// @param context an absolute path, or a URL that the builder understands
 /// @param dockerfile an absolute path, or a path within a remote context; "" if `inline` is given
 /// @param inline the text of the Dockerfile, or ""
-/// @param platforms such as `linux/amd64`; empty for those of the nodes
+/// @param platforms such as `linux/amd64`; empty until [NodePlatforms] has chosen them
 /// @param secrets by their ids
 /// @param options further arguments that all builders take, such as `--target=test`
 /// @param always whether to build even if the inputs are unchanged
@@ -25,6 +25,21 @@ public record BuildSpec(
     Map<String, Secret> secrets,
     List<String> options,
     boolean always) {
+  /// The same build for other platforms.
+  public BuildSpec withPlatforms(List<String> others) {
+    return new BuildSpec(
+        tags,
+        context,
+        dockerfile,
+        inline,
+        args,
+        additionalContexts,
+        others,
+        secrets,
+        options,
+        always);
+  }
+
   /// A secret that the build may read.
   public sealed interface Secret {
     record InFile(Path file) implements Secret {}

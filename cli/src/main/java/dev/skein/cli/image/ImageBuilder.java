@@ -21,6 +21,9 @@ public record ImageBuilder(Kind kind, BuilderProgram tool) {
   private static final String VARIABLE = "SKEIN_BUILDER";
   private static final List<String> NAMES = List.of("docker", "podman", "buildah");
 
+  /// Docker's contexts on this computer: its own daemon, Docker Desktop and Colima.
+  private static final List<String> LOCAL_CONTEXTS = List.of("default", "desktop-linux", "colima");
+
   enum Kind {
     DOCKER,
     PODMAN,
@@ -81,13 +84,19 @@ public record ImageBuilder(Kind kind, BuilderProgram tool) {
       return new ImageBuilder(kind, tool);
     }
     var server = server(tool);
-    if ("Skein".equals(server)) {
-      tool =
-          tool.without("DOCKER_HOST", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH")
-              .with(Map.of("DOCKER_CONTEXT", "default"));
-      server = server(tool);
+    if (!"Skein".equals(server)) {
+      return server == null ? null : new ImageBuilder(kind, tool);
     }
-    return server == null || server.equals("Skein") ? null : new ImageBuilder(kind, tool);
+    for (var context : LOCAL_CONTEXTS) {
+      var local =
+          tool.without("DOCKER_HOST", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH")
+              .with(Map.of("DOCKER_CONTEXT", context));
+      server = server(local);
+      if (server != null && !server.equals("Skein")) {
+        return new ImageBuilder(kind, local);
+      }
+    }
+    return null;
   }
 
   private static @Nullable String server(BuilderProgram docker) throws IOException {
@@ -141,8 +150,22 @@ public record ImageBuilder(Kind kind, BuilderProgram tool) {
     }
     command.addAll(build.options());
     command.add(build.context());
-    tool.with(variables)
-        .run("building " + build.tags().getFirst() + " for " + platform, command, output);
+    try {
+      tool.with(variables)
+          .run("building " + build.tags().getFirst() + " for " + platform, command, output);
+    } catch (FailureException e) {
+      if (!String.valueOf(e.getMessage()).matches("(?is).*exec format error.*")) {
+        throw e;
+      }
+      throw new FailureException(
+          """
+          %s
+          The builder cannot run programs for %s. On Linux, install qemu-user-static. On a Mac, \
+          update and restart Docker Desktop, Colima or Podman's machine, which bring an emulator. Or \
+          compile in a stage that begins with FROM --platform=$BUILDPLATFORM.\
+          """
+              .formatted(e.getMessage(), platform));
+    }
   }
 
   /// The builder's description of an image; null if it has no such image.

@@ -6,7 +6,6 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.host.oci.PackedImage;
 import dev.skein.model.ImageName;
-import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StoredImage;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -18,10 +17,10 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.Executors;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Builds and ships a project's images, and shows the progress. It is silent about those that the
@@ -29,19 +28,22 @@ import org.jspecify.annotations.Nullable;
 public final class ImagePublisher {
   private static final int BUILDS_AT_ONCE = 2;
 
+  /// BuildKit's and Buildah's warnings. Both may label the result as was asked all the same.
+  private static final Pattern FOREIGN_BASE =
+      Pattern.compile("was pulled with platform|does not match the expected platform");
+
   private final CommandContext context;
-  private final EngineClient client;
   private final BuildProgress activity;
   private final ImageUploader uploads;
   private final UserCache cache;
-  private final Set<String> nodePlatforms = new TreeSet<>();
 
   /// A build that has to run.
-  private record Job(BuildSpec build, List<String> platforms, String inputs) {}
+  ///
+  /// @param bases the project's builds that it starts from, directly or not, each after its own
+  private record Job(BuildSpec build, List<BuildSpec> bases, String inputs) {}
 
   public ImagePublisher(CommandContext context, EngineClient client, boolean quiet) {
     this.context = context;
-    this.client = client;
     activity = new BuildProgress(context, quiet);
     uploads = new ImageUploader(client, activity, context::nanoTime);
     cache = new UserCache(context.environment(), context.now());
@@ -62,7 +64,7 @@ public final class ImagePublisher {
       var jobs = new ArrayList<Job>();
       for (var build : next(waiting)) {
         waiting.remove(build);
-        var job = job(build);
+        var job = new Job(build, bases(build, builds), inputs(build));
         var tags = new BuildInputs(build).tags();
         var made = force || build.always() ? null : madeFrom(job.inputs, tags);
         if (made == null) {
@@ -94,32 +96,22 @@ public final class ImagePublisher {
     return ready.isEmpty() ? List.of(waiting.iterator().next()) : ready;
   }
 
-  private Job job(BuildSpec build) throws IOException {
-    var platforms =
-        (build.platforms().isEmpty() ? platformsOfNodes() : build.platforms())
-            .stream()
-                .map(name -> name.replace("x86_64", "amd64").replace("aarch64", "arm64"))
-                .distinct()
-                .toList();
-    return new Job(
-        build, platforms, new BuildInputs(build).digest(platforms, uploads.stored(), cache));
-  }
-
-  /// Nodes that are down count too, or the loss of one could replace all tasks.
-  private List<String> platformsOfNodes() throws IOException {
-    if (nodePlatforms.isEmpty()) {
-      for (var node : client.list("/nodes", Node.getDefaultInstance())) {
-        var platform = node.getDescription().getPlatform();
-        var architecture = platform.getArchitecture();
-        if (!architecture.isEmpty()) {
-          nodePlatforms.add(platform.getOs() + "/" + architecture);
-        }
+  private static List<BuildSpec> bases(BuildSpec build, List<BuildSpec> project)
+      throws IOException {
+    var names = new BuildInputs(build).bases();
+    var others = project.stream().filter(other -> !other.equals(build)).toList();
+    var bases = new LinkedHashSet<BuildSpec>();
+    for (var other : others) {
+      if (!Collections.disjoint(new BuildInputs(other).tags(), names)) {
+        bases.addAll(bases(other, others));
+        bases.add(other);
       }
     }
-    if (nodePlatforms.isEmpty()) {
-      throw new FailureException("no node has reported its platform yet: try again in a moment");
-    }
-    return List.copyOf(nodePlatforms);
+    return List.copyOf(bases);
+  }
+
+  private String inputs(BuildSpec build) throws IOException {
+    return new BuildInputs(build).digest(build.platforms(), uploads.stored(), cache);
   }
 
   /// An image from these inputs that a node can deliver: the one with the first tag, or the newest.
@@ -145,7 +137,13 @@ public final class ImagePublisher {
 
   /// The first failure ends the other builds.
   private Map<BuildSpec, StoredImage> run(List<Job> jobs) throws IOException {
-    try (var threads = Executors.newFixedThreadPool(BUILDS_AT_ONCE);
+    // Jobs take turns if they need the same base for different platforms.
+    var platforms =
+        jobs.stream()
+            .filter(job -> !job.bases.isEmpty())
+            .flatMap(job -> job.build.platforms().stream());
+    try (var threads =
+            Executors.newFixedThreadPool(platforms.distinct().count() > 1 ? 1 : BUILDS_AT_ONCE);
         var workspace = new CommandWorkspace()) {
       var builder = ImageBuilder.find(context.environment(), workspace, cache.scratch(), _ -> true);
       var results = new ExecutorCompletionService<Map.Entry<BuildSpec, StoredImage>>(threads);
@@ -160,7 +158,7 @@ public final class ImagePublisher {
       return images;
     } catch (ImageBuilder.Missing e) {
       throw new FailureException(
-          "cannot build %s: %s. Install a builder, as with \"apt install buildah\""
+          "cannot build %s: %s. Install a builder, as with \"apt install buildah\". On a Mac, start Docker Desktop, Colima or Podman's machine"
               .formatted(jobs.getFirst().build.tags().getFirst(), e.getMessage()));
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
@@ -178,13 +176,19 @@ public final class ImagePublisher {
     builder.tool().workspace().requireOpen();
     try (var export = new BuilderExport(builder, uploads, cache)) {
       var manifests = new ArrayList<PackedImage.Manifest>();
-      for (var platform : job.platforms) {
+      for (var platform : job.build.platforms()) {
         activity.say(
             "%s: building for %s with %s".formatted(name, platform, builder.tool().name()));
+        for (var base : job.bases) {
+          // A builder keeps one platform under a tag.
+          if (!base.platforms().equals(List.of(platform))) {
+            builder.build(base, platform, true, line -> show(name, line));
+          }
+        }
         manifests.add(run(job.build, platform, builder, export));
       }
       // Files that changed during the build may or may not be in the image.
-      var after = new BuildInputs(job.build).digest(job.platforms, uploads.stored(), cache);
+      var after = inputs(job.build);
       return uploads.push(
           name, PackedImage.of(manifests).withTags(tags), after.equals(job.inputs) ? after : "");
     }
@@ -196,10 +200,10 @@ public final class ImagePublisher {
       throws IOException {
     var name = build.tags().getFirst();
     for (var cached = true; ; cached = false) {
-      builder.build(build, platform, cached, line -> activity.show(name + " | " + line));
+      builder.build(build, platform, cached, line -> show(name, line));
       var manifest = export.image(name).manifests().getFirst();
       var built = manifest.config().json().get("architecture");
-      if (!platform.contains("/") || new JsonPrimitive(platform.split("/", -1)[1]).equals(built)) {
+      if (new JsonPrimitive(platform.split("/", -1)[1]).equals(built)) {
         return manifest;
       }
       if (!cached) {
@@ -211,9 +215,18 @@ public final class ImagePublisher {
     }
   }
 
+  private void show(String name, String line) {
+    if (FOREIGN_BASE.matcher(line).find()) {
+      activity.warn(
+          name + " may not run, because a base image has another platform: " + line.strip());
+    } else {
+      activity.show(name + " | " + line);
+    }
+  }
+
   /// The cluster's image of these inputs; null if it would be built. Changes nothing.
   public @Nullable StoredImage current(BuildSpec build) throws IOException {
-    return build.always() ? null : madeFrom(job(build).inputs, new BuildInputs(build).tags());
+    return build.always() ? null : madeFrom(inputs(build), new BuildInputs(build).tags());
   }
 
   /// Packs and pushes a file or directory, unless the cluster has this content.

@@ -54,12 +54,13 @@ record SourceFile(Path path, String name, int mode, long size, long inode, Insta
     return text(Files.readSymbolicLink(path));
   }
 
-  /// A directory's entries, sorted by name.
+  /// A directory's entries, sorted by name. Without `.DS_Store`, which a Mac's Finder changes when
+  /// it shows a folder: each change would replace the tasks.
   ///
   /// @throws AccessDeniedException if the user may not list it
   List<SourceFile> children() throws IOException {
     var children = new ArrayList<SourceFile>();
-    try (var entries = Files.newDirectoryStream(path)) {
+    try (var entries = Files.newDirectoryStream(path, entry -> !entry.endsWith(".DS_Store"))) {
       for (var entry : entries) {
         var own = text(entry.getName(entry.getNameCount() - 1));
         try {

@@ -98,7 +98,7 @@ public final class Train {
           "route ls",
           "secret ls",
           "secret rm key",
-          "config create key /proc/version",
+          "config create key /etc/passwd",
           "volume create data",
           "volume ls",
           "volume rm data",

@@ -88,6 +88,20 @@ class ImageBuilderTest {
   }
 
   @Test
+  void aDockerThatPointsAtSkeinFindsColima() throws IOException {
+    install("docker", "case $DOCKER_CONTEXT in '') echo Skein ;; colima) ;; *) exit 1 ;; esac");
+    assertThat(find().tool().environment()).containsEntry("DOCKER_CONTEXT", "colima");
+  }
+
+  @Test
+  void aBuilderThatCannotEmulateNamesTheRemedy() throws IOException {
+    install("buildah", "echo 'exec /bin/sh: Exec format error'; exit 1");
+    assertThatThrownBy(() -> find().build(build(), "linux/arm64", true, _ -> {}))
+        .hasMessageContaining("Exec format error\nThe builder cannot run programs for linux/arm64.")
+        .hasMessageContaining("qemu-user-static");
+  }
+
+  @Test
   void aFailureEndsWithTheLastLines() throws IOException {
     install(
         "buildah",

@@ -85,11 +85,17 @@ public record ConfinedTree(PathHandle root, List<String> mounted) {
   /// directory, and any other names a link itself.
   PathHandle open(String path) throws IOException {
     var directory = path.endsWith("/") || path.endsWith("/.");
-    try (var file = open(resolve(path, directory))) {
-      if (directory && file.stat().type() != PathHandle.Type.DIRECTORY) {
-        throw new IllegalArgumentException(path + " is not a directory");
+    try {
+      var file = open(resolve(path, directory));
+      if (!directory) {
+        return file;
       }
-      return PathHandle.open(file.path());
+      try (file) {
+        if (file.stat().type() != PathHandle.Type.DIRECTORY) {
+          throw new IllegalArgumentException(path + " is not a directory");
+        }
+        return file.child(".");
+      }
     } catch (NoSuchFileException e) {
       throw new NoSuchFileException("Could not find the file " + path + " in the container");
     }

@@ -1,6 +1,5 @@
 package dev.skein.host.archive;
 
-import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,7 +24,7 @@ final class ExtractedFileWriter {
   private long unsynced;
 
   /// @param replaces whether a file has the name, which a power cut must not exchange for an empty
-  ///     one
+  ///   one
   void write(PathHandle directory, String name, InputStream content, boolean replaces)
       throws IOException {
     var file = directory.makeFile(partial);
@@ -38,7 +37,7 @@ final class ExtractedFileWriter {
           unsynced += count;
         }
         if (unsynced > UNSYNCED_BYTES_MAX) {
-          FileTree.syncFileSystem(directory.path());
+          directory.limitBacklog();
           unsynced = 0;
         }
       }

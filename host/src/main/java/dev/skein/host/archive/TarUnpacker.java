@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.time.Instant;
@@ -73,7 +74,7 @@ public final class TarUnpacker {
   /// archive must have its end, so that a sender that dies between two files is noticed.
   ///
   /// @param source the name of the archive's one file or directory, `.` or `/` for a directory's
-  ///     content, or empty for any archive
+  ///   content, or empty for any archive
   public void copy(InputStream archive, String source) throws IOException {
     read(archive, source);
   }
@@ -97,8 +98,14 @@ public final class TarUnpacker {
       try {
         add(entry, tar);
       } catch (IOException e) {
+        var reason =
+            switch (e) {
+              case AccessDeniedException _ -> "permission denied";
+              case NoSuchFileException _ -> "no such file or directory";
+              default -> e.getMessage();
+            };
         throw new IOException(
-            "cannot copy " + entry.getName() + " to " + directory + ": " + e.getMessage(), e);
+            "cannot copy " + entry.getName() + " to " + directory + ": " + reason, e);
       }
       tar.transferTo(OutputStream.nullOutputStream());
     }
@@ -166,8 +173,9 @@ public final class TarUnpacker {
           owner == null
               ? new Owner((int) entry.getLongUserId(), (int) entry.getLongGroupId())
               : owner;
-      file.setAccess(to.uid, to.gid, entry.isDirectory() ? mode | OWNER_ONLY : mode);
+      // First, because it may need the right to read.
       file.setTime(mtime);
+      file.setAccess(to.uid, to.gid, entry.isDirectory() ? mode | OWNER_ONLY : mode);
     }
     if (entry.isDirectory()) {
       unfinished.push(new Unfinished(names, mode, mtime));
@@ -194,8 +202,8 @@ public final class TarUnpacker {
         return;
       }
       try (var file = tree.open(unfinished.pop().names)) {
-        file.setAccess(-1, -1, last.mode);
         file.setTime(last.mtime);
+        file.setAccess(-1, -1, last.mode);
       }
     }
   }

@@ -32,6 +32,11 @@ public final class FileTree {
   /// @throws IOException before it deletes anything, if something is mounted at or below the path
   public static void delete(Path path) throws IOException {
     requireNoMount(path);
+    deleteOwn(path);
+  }
+
+  /// As [#delete], on any system, for a tree in which nothing is ever mounted.
+  public static void deleteOwn(Path path) throws IOException {
     for (var left = DELETE_ATTEMPTS; ; left--) {
       try {
         deleteOnce(path);

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-final class ArchiveTest {
+class ArchiveTest {
   private final Path root;
   private final Path outside;
   private final ConfinedTree tree;
@@ -33,7 +33,11 @@ final class ArchiveTest {
     root = Files.createDirectory(directory.resolve("root"));
     outside = Files.createDirectory(directory.resolve("outside"));
     Files.writeString(outside.resolve("file"), "the node's");
-    tree = new ConfinedTree(PathHandle.open(root));
+    tree = new ConfinedTree(handle(root));
+  }
+
+  PathHandle handle(Path directory) throws IOException {
+    return PathHandle.open(directory);
   }
 
   @AfterEach
@@ -59,7 +63,7 @@ final class ArchiveTest {
   }
 
   /// @param entries `NAME` for an empty file, `NAME/`, `NAME -> TARGET`, or `NAME = TARGET` for a
-  ///     hard link
+  ///   hard link
   private static byte[] archive(String... entries) throws IOException {
     var out = new ByteArrayOutputStream();
     try (var tar = new TarArchiveOutputStream(new GZIPOutputStream(out), "UTF-8")) {

@@ -7,6 +7,8 @@ import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
 import dev.skein.cli.image.ImagePublisher;
+import dev.skein.cli.image.NodePlatforms;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.testcluster.TestNode;
 import java.io.ByteArrayOutputStream;
@@ -93,7 +95,9 @@ final class BuiltProject {
             List.of(),
             false);
     try (var client = manager.client()) {
-      return new ImagePublisher(context, client, false).build(build, false);
+      var nodes = new NodePlatforms(client.list("/nodes", Node.getDefaultInstance()));
+      return new ImagePublisher(context, client, false)
+          .build(nodes.target(build, List.of()), false);
     }
   }
 

@@ -100,7 +100,7 @@ public final class CopyCommand {
     }
     var copy = client.post("/skein/v1/copies", request.build(), CreatedCopy.getDefaultInstance());
     var transfer = new CopyTransfer(context, client, copy);
-    try (var root = PathHandle.open(Path.of("/"))) {
+    try (var root = PathHandle.clientsRoot()) {
       var tree = new ConfinedTree(root);
       if (to != null) {
         transfer.send(

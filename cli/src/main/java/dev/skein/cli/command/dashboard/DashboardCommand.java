@@ -1,5 +1,6 @@
 package dev.skein.cli.command.dashboard;
 
+import dev.skein.cli.client.ClientSystem;
 import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// `skein dashboard`
@@ -108,9 +110,11 @@ public final class DashboardCommand {
   /// Hands the link over in a private file, because other users can read command lines.
   private static void open(CommandContext context, URI link) {
     var environment = context.environment();
-    var folder = environment.getOrDefault("XDG_RUNTIME_DIR", "");
-    if (folder.isEmpty()
-        || !(environment.containsKey("DISPLAY") || environment.containsKey("WAYLAND_DISPLAY"))) {
+    var isMac = ClientSystem.os().equals("darwin");
+    var folder = environment.getOrDefault(isMac ? "TMPDIR" : "XDG_RUNTIME_DIR", "");
+    var hasDesktop =
+        isMac || environment.containsKey("DISPLAY") || environment.containsKey("WAYLAND_DISPLAY");
+    if (folder.isEmpty() || !hasDesktop) {
       return;
     }
     try {
@@ -119,7 +123,8 @@ public final class DashboardCommand {
       Files.deleteIfExists(file);
       var mode = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
       Files.writeString(Files.createFile(file, mode), page);
-      new ProcessBuilder("setsid", "xdg-open", file.toString())
+      var opener = List.of(isMac ? "open" : "xdg-open", file.toString());
+      new ProcessBuilder(ClientSystem.detached(opener, environment.getOrDefault("PATH", "")))
           .redirectOutput(Redirect.DISCARD)
           .redirectError(Redirect.DISCARD)
           .start();

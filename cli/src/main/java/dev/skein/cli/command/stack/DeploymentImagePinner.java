@@ -13,20 +13,24 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
 import dev.skein.cli.image.ImagePublisher;
+import dev.skein.cli.image.NodePlatforms;
 import dev.skein.model.ImageName;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.Distribution;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.proto.v1.StoredImageList;
+import dev.skein.proto.v1.TaskSpec;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -83,6 +87,7 @@ final class DeploymentImagePinner {
 
   private final Map<String, Duration> periods;
   private DigestKeepPolicy kept;
+  private @Nullable NodePlatforms nodes;
 
   DeploymentImagePinner(
       CommandContext context,
@@ -256,7 +261,7 @@ final class DeploymentImagePinner {
   /// The request that [#published] would give, as far as that is known without building.
   DeployStackRequest.Builder asTheyWouldBe() throws IOException {
     for (var build : builds) {
-      var current = isForced() ? null : publisher.current(build);
+      var current = isForced() ? null : publisher.current(targeted(build));
       pins.put(build.tags().getFirst(), current == null ? unbuilt(build) : current);
     }
     for (var bind : binds) {
@@ -287,11 +292,41 @@ final class DeploymentImagePinner {
     for (var bind : binds) {
       pins.put(bind.tag(), publisher.ship(bind));
     }
-    var built = publisher.buildAll(builds, isForced());
+    var targeted = new ArrayList<BuildSpec>();
+    for (var build : builds) {
+      targeted.add(targeted(build));
+    }
+    var built = publisher.buildAll(targeted, isForced());
     for (var i = 0; i < builds.size(); i++) {
       pins.put(builds.get(i).tags().getFirst(), built.get(i));
     }
+    for (var spec : deployed()) {
+      var image = keptPins.getOrDefault(spec.getName(), pins.getOrDefault(image(spec), digest("")));
+      var placement = spec.getTaskTemplate().getPlacement();
+      if (image.getPlatformsCount() + placement.getPlatformsCount() > 0) {
+        nodes()
+            .mismatch(spec.getName(), placement, image.getPlatformsList())
+            .ifPresent(context::warn);
+      }
+    }
     return pinned();
+  }
+
+  /// Services that are not deployed now count too, so that the image is the same with `--service`.
+  private BuildSpec targeted(BuildSpec build) throws IOException {
+    var users =
+        request.getContent().getServicesList().stream()
+            .map(service -> service.getSpec().getTaskTemplate())
+            .filter(task -> TaskImages.of(task).contains(build.tags().getFirst()))
+            .map(TaskSpec::getPlacement);
+    return nodes().target(build, users.toList());
+  }
+
+  private NodePlatforms nodes() throws IOException {
+    if (nodes == null) {
+      nodes = new NodePlatforms(client.list("/nodes", Node.getDefaultInstance()));
+    }
+    return nodes;
   }
 
   private boolean isForced() {

@@ -1,6 +1,7 @@
 package dev.skein.cli.command.system;
 
 import com.google.gson.JsonObject;
+import dev.skein.cli.client.ClientSystem;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.format.Json;
@@ -43,8 +44,8 @@ public final class VersionCommand {
     own.addProperty("Version", version());
     own.addProperty("ApiVersion", API_VERSION);
     own.addProperty("JavaVersion", System.getProperty("java.version"));
-    own.addProperty("Os", "linux");
-    own.addProperty("Arch", System.getProperty("os.arch"));
+    own.addProperty("Os", ClientSystem.os());
+    own.addProperty("Arch", ClientSystem.withImageNames(System.getProperty("os.arch")));
     UnreachableException unreachable = null;
     try (EngineClient client = context.client()) {
       versions.add("Server", client.object("/version"));
@@ -65,7 +66,7 @@ public final class VersionCommand {
     sheet.inner("Version", version());
     sheet.inner("API version", API_VERSION);
     sheet.inner("Java version", Json.text(versions, "Client.JavaVersion"));
-    sheet.inner("OS/Arch", "linux/" + Json.text(versions, "Client.Arch"));
+    sheet.inner("OS/Arch", ClientSystem.os() + "/" + Json.text(versions, "Client.Arch"));
     if (versions.has("Server")) {
       sheet.heading("Server");
       sheet.inner("Version", Json.text(versions, "Server.Version"));

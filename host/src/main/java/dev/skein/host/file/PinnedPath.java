@@ -1,0 +1,184 @@
+package dev.skein.host.file;
+
+import dev.skein.host.libc.Libc;
+import dev.skein.host.libc.SystemCallException;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.ValueLayout;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+
+/// A handle that is an open reference (`O_PATH`), so whoever changes a tree meanwhile can't lead a
+/// walk out of it. Names are UTF-8 whatever the daemon's locale is. Needs Linux and `/proc`.
+final class PinnedPath implements PathHandle {
+  private static final int O_PATH = 0x200000;
+  private static final int O_CLOEXEC = 0x80000;
+  private static final int O_WRONLY_CREAT_EXCL = 0x1 | 0x40 | 0x80;
+  private static final int O_NOFOLLOW =
+      System.getProperty("os.arch", "").equals("aarch64") ? 0x8000 : 0x20000;
+  private static final int AT_FDCWD = -100;
+  private static final int AT_REMOVEDIR = 0x200;
+  private static final int AT_SYMLINK_FOLLOW = 0x400;
+  private static final int PATH_MAX = 4096;
+  private static final int OWNER_ONLY = 0700;
+  private static final int ENOENT = 2;
+  private static final int ENOTDIR = 20;
+
+  /// Offsets in `struct linux_dirent64`.
+  private static final int D_RECLEN = 16;
+
+  private static final int D_NAME = 19;
+
+  private static final Map<Integer, String> ERRORS =
+      Map.of(
+          16, "it is a mount point",
+          18, "it is on another file system",
+          39, "it is a directory that is not empty");
+
+  private final int descriptor;
+
+  private PinnedPath(int descriptor) {
+    this.descriptor = descriptor;
+  }
+
+  static PathHandle open(Path path) throws IOException {
+    return new PinnedPath(call("open", path, O_PATH | O_CLOEXEC));
+  }
+
+  @Override
+  public PathHandle child(String name) throws IOException {
+    return new PinnedPath(call("openat", descriptor, name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  }
+
+  @Override
+  public Path path() {
+    return Path.of("/proc/self/fd/" + descriptor);
+  }
+
+  @Override
+  public Stat stat() throws IOException {
+    return Stat.of(path());
+  }
+
+  @Override
+  public String linkTarget() throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      var text = arena.allocate(PATH_MAX + 1);
+      call("readlinkat", descriptor, "", text.address(), PATH_MAX);
+      return text.getString(0);
+    }
+  }
+
+  @Override
+  public void list(Visitor visitor) throws IOException {
+    try (var arena = Arena.ofConfined();
+        var directory = new PinnedPath(call("openat", descriptor, ".", O_CLOEXEC))) {
+      var entries = arena.allocate(PATH_MAX, Long.BYTES);
+      for (int size;
+          (size = call("getdents64", directory.descriptor, entries.address(), PATH_MAX)) > 0; ) {
+        for (var at = 0;
+            at < size;
+            at += entries.get(ValueLayout.JAVA_SHORT, (long) at + D_RECLEN)) {
+          var name = entries.getString((long) at + D_NAME);
+          if (!name.equals(".") && !name.equals("..")) {
+            visitor.visit(name);
+          }
+        }
+      }
+    }
+  }
+
+  @Override
+  public PathHandle makeFile(String name) throws IOException {
+    return new PinnedPath(
+        call("openat", descriptor, name, O_WRONLY_CREAT_EXCL | O_CLOEXEC, OWNER_ONLY));
+  }
+
+  @Override
+  public PathHandle makeDirectory(String name) throws IOException {
+    call("mkdirat", descriptor, name, OWNER_ONLY);
+    return child(name);
+  }
+
+  @Override
+  public PathHandle makeFifo(String name) throws IOException {
+    call("mkfifoat", descriptor, name, OWNER_ONLY);
+    return child(name);
+  }
+
+  @Override
+  public PathHandle makeSymbolicLink(String name, String target) throws IOException {
+    call("symlinkat", target, descriptor, name);
+    return child(name);
+  }
+
+  @Override
+  public PathHandle makeHardLink(String name, PathHandle target) throws IOException {
+    call("linkat", AT_FDCWD, target.path(), descriptor, name, AT_SYMLINK_FOLLOW);
+    return child(name);
+  }
+
+  @Override
+  public void move(String name, PathHandle directory, String newName) throws IOException {
+    call("renameat", descriptor, name, ((PinnedPath) directory).descriptor, newName);
+  }
+
+  @Override
+  public boolean isMountedIn(PathHandle directory) throws IOException {
+    return !mount().equals(((PinnedPath) directory).mount());
+  }
+
+  private List<String> mount() throws IOException {
+    return Files.readAllLines(Path.of("/proc/self/fdinfo/" + descriptor)).stream()
+        .filter(line -> line.startsWith("mnt_id:"))
+        .toList();
+  }
+
+  @Override
+  public void delete(String name, Type type) throws IOException {
+    call("unlinkat", descriptor, name, type == Type.DIRECTORY ? AT_REMOVEDIR : 0);
+  }
+
+  @Override
+  public void setAccess(int uid, int gid, int permissions) throws IOException {
+    call("chown", path(), uid, gid);
+    if (stat().type() != Type.LINK) {
+      call("chmod", path(), permissions);
+    }
+  }
+
+  @Override
+  public void setTime(Instant time) throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      long seconds = time.getEpochSecond();
+      long nanos = time.getNano();
+      var times = arena.allocateFrom(ValueLayout.JAVA_LONG, seconds, nanos, seconds, nanos);
+      call("utimensat", AT_FDCWD, path(), times.address(), 0);
+    }
+  }
+
+  @Override
+  public void limitBacklog() throws IOException {
+    FileTree.syncFileSystem(path());
+  }
+
+  private static int call(String function, Object... arguments) throws IOException {
+    try {
+      return Libc.call(function, arguments);
+    } catch (SystemCallException e) {
+      if (e.errno() == ENOENT || e.errno() == ENOTDIR) {
+        throw new NoSuchFileException("no such file or directory");
+      }
+      throw new IOException(ERRORS.getOrDefault(e.errno(), e.reason()), e);
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    call("close", descriptor);
+  }
+}

@@ -130,6 +130,14 @@ final class SettingsText {
     sheet.add("Joined", node.getCreatedAt());
     sheet.add("Draining since", node.getDrainStartedAt());
     sheet.add("Address", node.getStatus().getAddr());
+    sheet.add("Seen at", node.getStatus().getSeenAddr());
+    sheet.add(
+        "Encryption between nodes",
+        switch (description.getTunnel().getPhase()) {
+          case TUNNEL_PHASE_ON -> "on";
+          case TUNNEL_PHASE_PREPARING -> "preparing";
+          case TUNNEL_PHASE_OFF, UNRECOGNIZED -> "off";
+        });
     sheet.add("Manager's address", node.getManagerStatus().getAddr());
     sheet.add(
         "Platform",

@@ -15,6 +15,7 @@ import dev.skein.manager.service.query.MemoryKills;
 import dev.skein.manager.service.query.PortProblems;
 import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.manager.stack.query.StackProblems;
+import dev.skein.manager.tunnel.query.TunnelProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.model.Times;
@@ -37,6 +38,7 @@ public final class ProblemFinder {
           NodeProblems::of,
           HostProblems::of,
           LogForwardingProblems::of,
+          TunnelProblems::of,
           QuorumProblems::of,
           UpgradeProblems::of,
           ServiceProblems::of,

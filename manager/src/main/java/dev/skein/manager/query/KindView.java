@@ -56,7 +56,7 @@ record KindView<M extends Message>(
               (scope, _) ->
                   new ObjectFilter.Choice<>(
                       scope.state().objects(Kinds.CLUSTER).values(), _ -> true),
-              (_, cluster) -> ObjectView.cluster(cluster),
+              ObjectView::withWaits,
               EventMapper::named),
           plain(
               Kinds.STACK,

@@ -8,6 +8,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.session.network.NetworkMembers;
+import dev.skein.manager.tunnel.state.TunnelProgress;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodeStates;
@@ -166,6 +167,11 @@ public final class ObjectView {
       shown.getOrderBuilder().clearKey();
     }
     return shown.build();
+  }
+
+  /// As [#cluster], and adds what the tunnel waits for.
+  Cluster withWaits(Cluster cluster) {
+    return cluster(cluster).toBuilder().addAllTunnelWaits(TunnelProgress.waits(state)).build();
   }
 
   /// Removes the private keys of the roots and of the ACME account.

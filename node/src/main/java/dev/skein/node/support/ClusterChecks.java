@@ -8,10 +8,14 @@ import static dev.skein.node.support.Findings.warning;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.query.ServiceExplanation;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.model.Cidr;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.NodeStates;
+import dev.skein.model.NumericAddress;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
@@ -28,6 +32,7 @@ import java.util.List;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// Reports the cluster's problems, and gives advice on what is no problem yet, such as a cluster
 /// without a schedule for backups. Pure.
@@ -36,6 +41,14 @@ final class ClusterChecks {
 
   /// Long enough for weekly backups.
   private static final Duration BACKUP_OLD = Duration.ofDays(8);
+
+  /// The ranges that the internet does not route.
+  private static final List<Cidr> PRIVATE =
+      Stream.of(
+              "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 100.64.0.0/10 198.18.0.0/15 127.0.0.0/8 169.254.0.0/16 ::1/128 fc00::/7 fe80::/10"
+                  .split(" "))
+          .map(Cidr::parse)
+          .toList();
 
   private ClusterChecks() {}
 
@@ -62,6 +75,7 @@ final class ClusterChecks {
       findings.add(ok("routes", "nodes serve them, and no certificate is missing or overdue"));
     }
     findings.addAll(volumes(state, now));
+    findings.addAll(encryption(state));
     if (cluster.hasRootRotation()) {
       findings.add(
           warning(
@@ -103,6 +117,35 @@ final class ClusterChecks {
     return status.hasLastSuccessAt() && age.compareTo(BACKUP_OLD) < 0
         ? ok("backup", seen)
         : warning("backup", seen + advice);
+  }
+
+  private static List<Finding> encryption(ClusterState state) {
+    var exposed =
+        state.nodes().values().stream()
+            .flatMap(
+                node ->
+                    Stream.of(
+                        NodeStates.outerAddress(node),
+                        node.getStatus().getAddr(),
+                        node.getDescription().getDataPathAddr()))
+            .distinct()
+            .filter(ClusterChecks::isPublic)
+            .toList();
+    if (ClusterTunnel.settings(state).getEnabled()
+        || state.nodes().size() < 2
+        || exposed.isEmpty()) {
+      return List.of();
+    }
+    var detail =
+        "the nodes talk over public addresses (%s), and the traffic of routes and published ports crosses them in plain text. Run \"skein swarm update --encrypt\"."
+            .formatted(some(exposed, NAMES_MAX));
+    return List.of(warning("encryption", detail).toBuilder().setAdvisory(true).build());
+  }
+
+  private static boolean isPublic(String text) {
+    return NumericAddress.parse(text)
+        .filter(address -> PRIVATE.stream().noneMatch(range -> range.contains(address)))
+        .isPresent();
   }
 
   static Finding images(ClusterState state) {

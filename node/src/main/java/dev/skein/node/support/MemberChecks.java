@@ -98,13 +98,16 @@ final class MemberChecks {
   }
 
   /// @param problems for each holder of images that was tried, why it does not answer, or ""
-  static List<Finding> transfers(List<String> problems) {
+  /// @param encrypted whether transfers pass the tunnel, where no firewall sees their port
+  static List<Finding> transfers(List<String> problems, boolean encrypted) {
     var check = "image transfers";
     var failed = problems.stream().filter(problem -> !problem.isEmpty()).toList();
     if (failed.isEmpty()) {
       return problems.isEmpty() ? List.of() : List.of(ok(check, "the holders are reachable"));
     }
-    var advice = ". If the node works, open this TCP port in every firewall on the way.";
+    var advice =
+        ". If the node works, open %s in every firewall on the way."
+            .formatted(encrypted ? "the UDP port of the encryption" : "this TCP port");
     return failed.stream().map(problem -> failure(check, problem + advice)).toList();
   }
 

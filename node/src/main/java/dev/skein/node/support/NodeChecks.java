@@ -11,6 +11,7 @@ import dev.skein.proto.v1.DiagnoseRequest;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.NetworkDoctorGrpc;
+import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.state.ratis.RaftDialer;
 import dev.skein.worker.WorkerNode;
 import java.nio.file.Path;
@@ -84,7 +85,9 @@ final class NodeChecks {
           "image space",
           () -> worker.imageDiskPercent().stream().mapToObj(DoctorHostChecks::imageSpace).toList());
       if (worker.isConnected()) {
-        checks.put("image transfers", () -> MemberChecks.transfers(worker.transfers().probe()));
+        var encrypted = worker.description().getTunnel().getPhase() == TunnelPhase.TUNNEL_PHASE_ON;
+        checks.put(
+            "image transfers", () -> MemberChecks.transfers(worker.transfers().probe(), encrypted));
         checks.put("volumes", () -> DoctorHostChecks.seals(worker.straySeals()));
       }
       checks.put("tasks", () -> DoctorHostChecks.tasks(worker.taskWarnings()));

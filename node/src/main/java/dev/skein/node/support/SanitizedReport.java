@@ -56,6 +56,7 @@ record SanitizedReport(String node, NodeReport report, String problem) {
         .setNode(node)
         .setCheck(line(finding.getCheck()))
         .setPassed(finding.getPassed())
+        .setAdvisory(finding.getAdvisory())
         .setSeverity(
             finding.getSeverity() == Severity.UNRECOGNIZED
                 ? Severity.SEVERITY_UNSPECIFIED

@@ -61,8 +61,13 @@ final class ContainerLabStoryTest {
   @Order(1)
   final class ComposeSequence extends ComposeSequenceStory {}
 
-  /// Last, because it locks the swarm.
+  /// Late, because its worker joins again as a new node.
   @Nested
   @Order(2)
+  final class Encryption extends EncryptionStory {}
+
+  /// Last, because it locks the swarm.
+  @Nested
+  @Order(3)
   final class Overlay extends OverlayStory {}
 }

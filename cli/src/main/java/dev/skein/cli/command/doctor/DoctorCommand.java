@@ -57,7 +57,7 @@ public final class DoctorCommand {
       }
       boolean failed =
           findings.count(FindingsPrinter.FAILED) > 0
-              || (arguments.is("strict") && findings.count(FindingsPrinter.WARNING) > 0);
+              || (arguments.is("strict") && findings.warns());
       code = failed ? ExitCode.FAILURE : ExitCode.SUCCESS;
     } catch (UnreachableException e) {
       new OfflineChecks(context).examine(e, findings);

@@ -19,6 +19,7 @@ final class FindingsPrinter {
   private record Row(String node, String check, String result, String detail) {}
 
   private final List<Row> all = new ArrayList<>();
+  private int advisories;
 
   /// Adds the findings of a daemon. An unknown severity counts as a failure.
   void add(List<Finding> findings) {
@@ -30,7 +31,13 @@ final class FindingsPrinter {
             case SEVERITY_UNSPECIFIED, UNRECOGNIZED -> each.getPassed() ? OK : FAILED;
           };
       add(each.getNode(), each.getCheck(), result, each.getDetail());
+      advisories += each.getAdvisory() ? 1 : 0;
     }
+  }
+
+  /// Whether a warning fails a strict run.
+  boolean warns() {
+    return count(WARNING) > advisories;
   }
 
   void add(String node, String check, String result, String detail) {

@@ -43,6 +43,14 @@ final class NodeInspectCommand {
     sheet.inner("Availability", HumanUnits.capital(Json.text(node, "Spec.Availability")));
     sheet.innerIf("Draining Since", Json.text(node, "DrainStartedAt"));
     sheet.inner("Address", Json.text(node, "Status.Addr"));
+    sheet.innerIf("Seen At", Json.text(node, "Status.SeenAddr"));
+    sheet.section("Encryption");
+    JsonObject tunnel = Json.object(node, "Description.Tunnel");
+    sheet.innerIf("State", HumanUnits.capital(Json.text(tunnel, "Phase")));
+    sheet.innerIf("Error", Json.text(tunnel, "Error"));
+    sheet.innerIf("MTU", Json.text(tunnel, "MTU"));
+    sheet.innerIf("Unreached", String.join(", ", Json.texts(tunnel, "UnreachedNodeIDs")));
+    sheet.innerIf("Relayed", String.join(", ", Json.texts(tunnel, "RelayedNodeIDs")));
     if (Json.at(node, "ManagerStatus") != null) {
       sheet.heading("Manager Status");
       sheet.inner("Address", Json.text(node, "ManagerStatus.Addr"));

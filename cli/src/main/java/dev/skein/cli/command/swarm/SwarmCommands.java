@@ -177,7 +177,9 @@ public final class SwarmCommands {
     if (arguments.is("autolock")) {
       SwarmUnlockCommands.printKey(context, client, false);
     }
-    return ExitCode.SUCCESS;
+    return arguments.is("encrypt")
+        ? EncryptionWait.follow(context, client, true)
+        : ExitCode.SUCCESS;
   }
 
   static void applySettings(JsonObject spec, Arguments arguments) {
@@ -397,7 +399,9 @@ public final class SwarmCommands {
               if (arguments.is("autolock")) {
                 SwarmUnlockCommands.printKey(context, client, false);
               }
-              return ExitCode.SUCCESS;
+              return arguments.has("encrypt")
+                  ? EncryptionWait.follow(context, client, arguments.is("encrypt"))
+                  : ExitCode.SUCCESS;
             });
   }
 }

@@ -71,6 +71,10 @@ public final class InfoCommand {
         if (Json.flag(info, "Swarm.Cluster.RootRotationInProgress")) {
           sheet.inner("Root Rotation", "in progress");
         }
+        String phase = Json.text(info, "Swarm.Cluster.TunnelPhase");
+        sheet.inner("Encryption", phase.isEmpty() ? "off" : phase);
+        Json.texts(info, "Swarm.Cluster.TunnelWaits")
+            .forEach(each -> sheet.inner(" Waiting", each));
         sheet.inner("Managers", Long.toString(Json.number(info, "Swarm.Managers", 0)));
         sheet.inner("Nodes", Long.toString(Json.number(info, "Swarm.Nodes", 0)));
         ClusterBackupFlags.show(Json.object(info, "Swarm.Cluster"), sheet);

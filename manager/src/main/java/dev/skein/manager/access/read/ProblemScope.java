@@ -39,6 +39,8 @@ record ProblemScope(ReadScope scope) {
       case PROBLEM_TYPE_DISK_FILLING,
           PROBLEM_TYPE_CLOCK_WRONG,
           PROBLEM_TYPE_RUNTIME_DOWN,
+          PROBLEM_TYPE_ENCRYPTION_FAILING,
+          PROBLEM_TYPE_PEERS_UNREACHED,
           PROBLEM_TYPE_IMAGE_COPIES ->
           scope.seesAll();
       default -> false;

@@ -232,6 +232,7 @@ public final class ReadScope {
         .setSubnetSize(cluster.getSubnetSize())
         .setDataPathPort(cluster.getDataPathPort())
         .setFeatureLevel(cluster.getFeatureLevel())
+        .setTunnelPhase(cluster.getTunnelPhase())
         .build();
   }
 

@@ -9,6 +9,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_PROMOTION_STUCK;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
@@ -55,7 +56,10 @@ public final class NodeProblems {
       return List.of();
     }
     var name = NodeNames.of(node);
-    var why = node.getStatus().getMessage();
+    var description = node.getDescription();
+    var refusal =
+        description.hasPlatform() ? ClusterTunnel.refusal(seen.state(), description) : null;
+    var why = refusal == null ? node.getStatus().getMessage() : refusal;
     var cause = "Node %s is down%s.".formatted(name, why.isEmpty() ? "" : ": " + why);
     var repair =
         "Start its daemon, and run \"skein doctor\" there. If it is gone for good, run %s\"skein node rm %s\"."

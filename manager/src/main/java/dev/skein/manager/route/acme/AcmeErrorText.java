@@ -1,11 +1,13 @@
 package dev.skein.manager.route.acme;
 
+import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Routes;
 import dev.skein.model.UserText;
 import dev.skein.state.ClusterState;
 import java.util.Objects;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// Tells the operator why the CA gave no certificate.
 final class AcmeErrorText {
@@ -60,7 +62,10 @@ final class AcmeErrorText {
 
   private static String check(AcmeFailure failure, String detail, ClusterState state) {
     var nodes =
-        state.nodes().values().stream().map(node -> node.getStatus().getAddr()).distinct().toList();
+        state.nodes().values().stream()
+            .flatMap(node -> Stream.of(NodeStates.outerAddress(node), node.getStatus().getAddr()))
+            .distinct()
+            .toList();
     var ours =
         String.join(", ", nodes.subList(0, Math.min(nodes.size(), ADDRESSES_SHOWN)))
             + (nodes.size() > ADDRESSES_SHOWN ? ", ..." : "");

@@ -8,6 +8,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.network.PeerAddressConflicts;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
+import dev.skein.manager.tunnel.state.TunnelProgress;
 import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.RouteCheck;
@@ -18,7 +19,7 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelSettings;
 import dev.skein.state.ClusterState;
-import java.util.ArrayList;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// Validates the tunnel's settings, and the services and joining nodes of a cluster that has it.
@@ -63,23 +64,18 @@ public final class TunnelRules {
             port, service.getSpec().getName());
       }
     }
-    requireAbleNodes(state);
-  }
-
-  private static void requireAbleNodes(ClusterState state) throws Rejection {
-    var owners = PeerAddressConflicts.owners(state);
-    var reasons = new ArrayList<String>();
-    for (var node : ClusterTunnel.liveNodes(state)) {
-      var reason = ClusterTunnel.obstacle(node, owners);
-      if (reason != null) {
-        reasons.add("\n  %s: %s".formatted(NodeNames.of(node), reason));
-      }
-    }
-    if (!reasons.isEmpty()) {
+    var obstacles = TunnelProgress.obstacles(state);
+    if (!obstacles.isEmpty()) {
       throw precondition(
-          "%s can't encrypt:%s",
-          reasons.size() == 1 ? "1 node" : reasons.size() + " nodes",
-          String.join("", reasons.stream().sorted().limit(REASONS_SHOWN).toList()));
+          "%d of %d nodes can't encrypt:%s",
+          obstacles.size(),
+          state.nodes().size(),
+          state.nodes().values().stream()
+              .filter(node -> obstacles.containsKey(node.getId()))
+              .map(node -> "\n  " + NodeNames.of(node) + ": " + obstacles.get(node.getId()))
+              .sorted()
+              .limit(REASONS_SHOWN)
+              .collect(Collectors.joining()));
     }
   }
 

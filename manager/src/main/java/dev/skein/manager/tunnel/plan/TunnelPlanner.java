@@ -5,6 +5,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.tunnel.state.TunnelProgress;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
@@ -19,7 +20,8 @@ public final class TunnelPlanner implements Planner {
     if (cluster != null && (dirty.cluster() || !dirty.nodes().isEmpty())) {
       var next = next(state);
       if (next != cluster.getTunnelPhase()) {
-        plan.update(cluster.toBuilder().setTunnelPhase(next).build());
+        plan.update(
+            cluster.toBuilder().setTunnelPhase(next).setTunnelSince(Times.timestamp(now)).build());
       }
     }
     return plan.build();

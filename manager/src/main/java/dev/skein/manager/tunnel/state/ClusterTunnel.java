@@ -1,7 +1,6 @@
 package dev.skein.manager.tunnel.state;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.session.network.PeerAddressConflicts;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Ports;
 import dev.skein.model.Tunnels;
@@ -12,9 +11,7 @@ import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelSettings;
 import dev.skein.state.ClusterState;
-import java.net.InetAddress;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Reads the tunnel's settings and members from the state. Pure.
@@ -41,20 +38,6 @@ public final class ClusterTunnel {
     return settings.getEnabled()
         && Ports.protocol(port) == Protocol.PROTOCOL_UDP
         && port.getPublishedPort() == Tunnels.port(settings);
-  }
-
-  /// Why a member can't take part in the tunnel; null if it can, or has never connected.
-  ///
-  /// @param owners as [PeerAddressConflicts#owners]
-  public static @Nullable String obstacle(Node node, Map<InetAddress, Node> owners) {
-    for (var address : PeerAddressConflicts.addresses(node)) {
-      var owner = owners.getOrDefault(address, node);
-      if (!owner.equals(node) && !NodeStates.isDown(node)) {
-        return taken(address.getHostAddress(), owner);
-      }
-    }
-    // Managers learn a node's platform when it first connects.
-    return node.getDescription().hasPlatform() ? Tunnels.lack(node.getDescription()) : null;
   }
 
   /// Says that another node has an address, and what to do.

@@ -60,6 +60,8 @@ public final class DispatchWorld {
   // What the log refuses beyond its own limits.
   Predicate<Change> tooLarge = change -> false;
   boolean standstill;
+  // Where new sessions come from.
+  String source = "";
   Instant now = START;
   private Watch watch = store.watch();
   private DispatcherCore core = begin();
@@ -192,7 +194,7 @@ public final class DispatchWorld {
   public long open(String node, AgentHello.Builder hello) {
     var session = ++sessions;
     sent.put(session, new ArrayList<>());
-    perform(core.opened(session, node, "", hello.build(), now));
+    perform(core.opened(session, node, source, hello.build(), now));
     return session;
   }
 

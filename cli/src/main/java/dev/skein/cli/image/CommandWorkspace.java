@@ -55,7 +55,7 @@ public final class CommandWorkspace implements Closeable {
     }
     for (var directory : directories) {
       try {
-        FileTree.delete(directory);
+        FileTree.deleteOwn(directory);
       } catch (IOException _) {
         // The command's own result matters more, and the cache removes it after a day.
       }

@@ -68,7 +68,7 @@ public record UserCache(Map<String, String> environment, Instant now) {
                 ? TEMPORARY_KEPT
                 : KEPT;
         if (Files.getLastModifiedTime(file).toInstant().isBefore(now.minus(kept))) {
-          FileTree.delete(file);
+          FileTree.deleteOwn(file);
         }
       }
       var next = Files.write(Files.createTempFile(directory, CommandWorkspace.PREFIX, ""), lines);

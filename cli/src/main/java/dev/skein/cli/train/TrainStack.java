@@ -88,7 +88,7 @@ public final class TrainStack {
         }
       }
     } finally {
-      FileTree.delete(directory);
+      FileTree.deleteOwn(directory);
     }
     // Last, because it ends the process.
     Main.main(new String[] {"--version"});

@@ -3,9 +3,9 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 
 /// Prints Skein's own jars, the licences of the bundled libraries, and the licence and notice files
-/// in their jars.
+/// in their jars. Then prints the licences that the jars lack.
 ///
-/// Usage: `Notices BILL_OF_MATERIALS JAR_DIRECTORY`, with Gson on the class path.
+/// Usage: `Notices BILL_OF_MATERIALS JAR_DIRECTORY LICENCE_DIRECTORY`, with Gson on the class path.
 void main(String[] args) throws IOException {
   var bill = JsonParser.parseString(Files.readString(Path.of(args[0]))).getAsJsonObject();
   var byOwnership =
@@ -21,6 +21,11 @@ void main(String[] args) throws IOException {
   try (var jars = Files.list(Path.of(args[1]))) {
     for (var jar : jars.sorted().toList()) {
       printNotices(jar, printed);
+    }
+  }
+  try (var licences = Files.list(Path.of(args[2]))) {
+    for (var licence : licences.sorted().toList()) {
+      IO.println("\n== %s\n\n%s".formatted(licence.getFileName(), Files.readString(licence)));
     }
   }
 }

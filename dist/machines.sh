@@ -29,7 +29,7 @@ private() {
   mount -t tmpfs test /run
   mkdir "$work/shared"
   machines=
-  trap 'rm -f "$work/loading"; for each in $machines; do halt "$each"; done; wait; umount -R "$work"; rmdir "$work"' EXIT
+  trap 'rm -f "$work/loading"; for each in $machines; do halt "$each"; done; wait; cd /; umount -R "$work"; rmdir "$work"' EXIT
   trap 'exit 1' HUP INT TERM
   # The daemons set up networks in their own namespaces. Containers need cgroups, which a machine may write only in version 2.
   export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network

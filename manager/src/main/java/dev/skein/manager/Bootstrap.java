@@ -27,9 +27,10 @@ public final class Bootstrap {
   /// @param settings the cluster's id and the user's settings
   public static ChangeSet create(
       Cluster settings, RootCa root, Node first, Instant now, SecureRandom random) {
+    var name = settings.getSpec().getName();
     var cluster =
         settings.toBuilder()
-            .setSpec(settings.getSpec().toBuilder().setName(NAME))
+            .setSpec(settings.getSpec().toBuilder().setName(name.isEmpty() ? NAME : name))
             .setRootCa(root)
             .setFeatureLevel(FeatureLevels.PROGRAM)
             .setJoinTokens(JoinToken.createBoth(root, random));

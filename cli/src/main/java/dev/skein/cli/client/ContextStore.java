@@ -84,6 +84,14 @@ public final class ContextStore {
     return name.matches("[a-zA-Z0-9][a-zA-Z0-9_.+-]{0,99}") && !name.equals(DEFAULT);
   }
 
+  public static void requireValid(String name) throws IOException {
+    if (!isValid(name)) {
+      throw new IOException(
+          "a context can't be named \"%s\": use up to 100 letters, digits and _.+- but not \"default\""
+              .formatted(name));
+    }
+  }
+
   public boolean exists(String name) {
     return isValid(name) && Files.exists(directory(name).resolve("host"));
   }
@@ -120,11 +128,7 @@ public final class ContextStore {
 
   /// Creates or replaces a context.
   public void put(Context context) throws IOException {
-    if (!isValid(context.name())) {
-      throw new IOException(
-          "a context can't be named \"%s\": use up to 100 letters, digits and _.+- but not \"default\""
-              .formatted(context.name()));
-    }
+    requireValid(context.name());
     Path own = directory(context.name());
     TlsFiles tls = context.tls();
     if (tls == null) {

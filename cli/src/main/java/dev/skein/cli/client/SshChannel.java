@@ -1,5 +1,7 @@
 package dev.skein.cli.client;
 
+import dev.skein.host.process.Subprocess;
+import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -9,6 +11,7 @@ import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -30,6 +33,9 @@ public final class SshChannel implements Closeable {
   private static final int SESSIONS_MAX = 9;
 
   private static final int END_MILLIS = 2000;
+
+  private static final String ANSWER_START = "HTTP/1.";
+  private static final int NOISE_BYTES_MAX = 64 << 10;
 
   private static volatile boolean outlastsSignals;
   private static volatile boolean dying;
@@ -54,14 +60,40 @@ public final class SshChannel implements Closeable {
 
   /// Returns when the user is logged in, so that no time limit runs while ssh asks.
   static synchronized SshChannel open(DaemonAddress.Ssh endpoint) throws IOException {
+    Login login = loginWithRoom(endpoint);
+    Process session = start(session(endpoint, login.control));
+    login.sessions.add(session);
+    return new SshChannel(endpoint, session);
+  }
+
+  /// Runs a command line of the other machine's login shell, with its errors in its output. Returns
+  /// when the user is logged in.
+  public static synchronized Process run(DaemonAddress.Ssh endpoint, String command)
+      throws IOException {
+    Login login = loginWithRoom(endpoint);
+    List<String> words =
+        ssh(endpoint, login.control, "-T", "-oControlMaster=no", "-oBatchMode=yes");
+    words.add(command);
+    Process session =
+        new ProcessBuilder(ClientSystem.detached(words, System.getenv().getOrDefault("PATH", "")))
+            .redirectErrorStream(true)
+            .start();
+    login.sessions.add(session);
+    return session;
+  }
+
+  /// The name or address that ssh connects to, which its configuration may give for an alias.
+  public static String hostName(DaemonAddress.Ssh endpoint) throws IOException {
+    String settings = Subprocess.of(start(ssh(endpoint, Path.of("none"), "-GT"))).await().output();
+    return settings.replaceFirst("(?sm).*^hostname (\\S+).*", "$1");
+  }
+
+  private static Login loginWithRoom(DaemonAddress.Ssh endpoint) throws IOException {
     Login login = null;
     for (Login each : LOGINS) {
       login = each.endpoint.equals(endpoint) && each.hasRoom() ? each : login;
     }
-    login = login == null ? logIn(endpoint) : login;
-    Process session = start(session(endpoint, login.control));
-    login.sessions.add(session);
-    return new SshChannel(endpoint, session);
+    return login == null ? logIn(endpoint) : login;
   }
 
   private static Login logIn(DaemonAddress.Ssh endpoint) throws IOException {
@@ -191,9 +223,12 @@ public final class SshChannel implements Closeable {
   }
 
   InputStream in() {
-    return new FilterInputStream(ssh.getInputStream()) {
+    return new FilterInputStream(new BufferedInputStream(ssh.getInputStream())) {
       @Override
       public int read(byte[] bytes, int offset, int length) throws IOException {
+        if (!answered) {
+          skipToAnswer(in);
+        }
         int count = in.read(bytes, offset, length);
         if (count < 0) {
           explainEnd();
@@ -202,6 +237,20 @@ public final class SshChannel implements Closeable {
         return count;
       }
     };
+  }
+
+  /// Drops what the login shell's start-up files print before the daemon's first answer.
+  ///
+  /// @param in supports marks
+  static void skipToAnswer(InputStream in) throws IOException {
+    for (int skipped = 0; skipped < NOISE_BYTES_MAX; skipped++) {
+      in.mark(ANSWER_START.length());
+      byte[] next = in.readNBytes(ANSWER_START.length());
+      in.reset();
+      if (ANSWER_START.equals(new String(next, StandardCharsets.ISO_8859_1)) || in.read() < 0) {
+        return;
+      }
+    }
   }
 
   /// Closing it tells the daemon that nothing more comes.
@@ -231,13 +280,18 @@ public final class SshChannel implements Closeable {
     };
   }
 
-  /// Throws if the connection has not ended by the daemon's will. Some exit codes prove that no
-  /// daemon got the request.
-  private void explainEnd() throws IOException {
-    // A signal is ending the process, so the end of its connections is nothing to report.
+  /// Never returns while a signal ends the process: the end of its connections is nothing to
+  /// report.
+  public static void stopIfDying() {
     while (dying) {
       LockSupport.park();
     }
+  }
+
+  /// Throws if the connection has not ended by the daemon's will. Some exit codes prove that no
+  /// daemon got the request.
+  private void explainEnd() throws IOException {
+    stopIfDying();
     if (closed) {
       throw new IOException("it was closed");
     }

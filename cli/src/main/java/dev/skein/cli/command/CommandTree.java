@@ -8,6 +8,7 @@ import dev.skein.cli.command.access.UserCommands;
 import dev.skein.cli.command.alert.AlertCommands;
 import dev.skein.cli.command.capacity.CapacityCommand;
 import dev.skein.cli.command.capacity.UsageCommand;
+import dev.skein.cli.command.cluster.ClusterCommands;
 import dev.skein.cli.command.config.ConfigCommands;
 import dev.skein.cli.command.context.ContextCommands;
 import dev.skein.cli.command.copy.CopyCommand;
@@ -47,6 +48,7 @@ final class CommandTree {
   static Group root() {
     return new Group(
         "A cluster manager: services on many nodes, kept running and reachable.",
+        new Entry("cluster", "Make a cluster of machines over ssh", ClusterCommands::group),
         new Entry("swarm", "Make, join and manage a swarm", SwarmCommands::group),
         new Entry("node", "Manage the nodes of a swarm", NodeCommands::group),
         new Entry("network", "Manage networks", NetworkCommands::group),

@@ -1,8 +1,11 @@
 package dev.skein.cli.client;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
@@ -28,6 +31,18 @@ class SshTest {
             "--",
             "fd00::1",
             "skein '--host=unix:///run/a b;c' system dial-stdio");
+  }
+
+  @Test
+  void whatALoginShellPrintsBeforeTheAnswerIsDropped() throws IOException {
+    for (var noise : List.of("", "Welcome\n", "no line end HTTP/", "H")) {
+      var in = new ByteArrayInputStream((noise + "HTTP/1.1 200 OK").getBytes(UTF_8));
+      SshChannel.skipToAnswer(in);
+      assertThat(in).hasContent("HTTP/1.1 200 OK");
+    }
+    var onlyNoise = new ByteArrayInputStream("Welcome".getBytes(UTF_8));
+    SshChannel.skipToAnswer(onlyNoise);
+    assertThat(onlyNoise).isEmpty();
   }
 
   @Test

@@ -13,6 +13,7 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.attribute.UserPrincipalNotFoundException;
 import java.util.Set;
 
 /// The control socket's file. Its permissions control access.
@@ -26,13 +27,16 @@ final class SocketFile implements AutoCloseable {
 
   private static final String STAGING_PREFIX = ".";
 
+  /// The members of this group, if the machine has it, may use root's daemon.
+  private static final String GROUP = "skein-admin";
+
   private final Path path;
   private final Path staging;
   private final boolean root;
   private Object inode = "none";
 
   /// @throws IOException if a server answers on the path already, the path holds another kind of
-  ///     file, or it is too long
+  ///   file, or it is too long
   SocketFile(Path socket) throws IOException {
     path = socket.toAbsolutePath();
     root = Integer.valueOf(0).equals(Files.getAttribute(Path.of("/proc/self"), "unix:uid"));
@@ -92,9 +96,22 @@ final class SocketFile implements AutoCloseable {
   void publish() throws IOException {
     Files.setPosixFilePermissions(
         bindPath(), PosixFilePermissions.fromString(root ? "rw-rw----" : "rw-------"));
+    if (root) {
+      admitGroup();
+    }
     inode = Files.getAttribute(bindPath(), "unix:ino");
     AtomicFile.rename(bindPath(), path);
     Files.delete(staging);
+  }
+
+  private void admitGroup() throws IOException {
+    try {
+      var group =
+          path.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByGroupName(GROUP);
+      Files.setAttribute(bindPath(), "posix:group", group);
+    } catch (UserPrincipalNotFoundException e) {
+      // Only root has access.
+    }
   }
 
   /// Removes the socket, unless another daemon has replaced it.

@@ -12,10 +12,10 @@ import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.VolumeBackupStates;
-import dev.skein.model.Cidr;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
+import dev.skein.model.PublicAddresses;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
@@ -41,14 +41,6 @@ final class ClusterChecks {
 
   /// Long enough for weekly backups.
   private static final Duration BACKUP_OLD = Duration.ofDays(8);
-
-  /// The ranges that the internet does not route.
-  private static final List<Cidr> PRIVATE =
-      Stream.of(
-              "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 100.64.0.0/10 198.18.0.0/15 127.0.0.0/8 169.254.0.0/16 ::1/128 fc00::/7 fe80::/10"
-                  .split(" "))
-          .map(Cidr::parse)
-          .toList();
 
   private ClusterChecks() {}
 
@@ -143,9 +135,7 @@ final class ClusterChecks {
   }
 
   private static boolean isPublic(String text) {
-    return NumericAddress.parse(text)
-        .filter(address -> PRIVATE.stream().noneMatch(range -> range.contains(address)))
-        .isPresent();
+    return NumericAddress.parse(text).filter(PublicAddresses::contain).isPresent();
   }
 
   static Finding images(ClusterState state) {

@@ -69,8 +69,9 @@ public record SwarmJoiner(
     }
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
-    var problem = addresses.problem(false);
-    if (!problem.isEmpty() && !addresses.isLocal()) {
+    var behindNat = request.getBehindNat();
+    var problem = behindNat ? "it is behind NAT" : addresses.problem(false);
+    if (!behindNat && !problem.isEmpty() && !addresses.isLocal()) {
       throw new ApiException(400, problem);
     }
     var asked =
@@ -80,7 +81,8 @@ public record SwarmJoiner(
             .setAddr(addresses.advertiseHost())
             .setEphemeral(request.getEphemeral())
             .setManagerProblem(problem)
-            .setOnlyRaftPortClosed(!problem.isEmpty() && addresses.problem(true).isEmpty());
+            .setOnlyRaftPortClosed(
+                !behindNat && !problem.isEmpty() && addresses.problem(true).isEmpty());
     self.getCapabilitiesList().stream()
         .filter(each -> each.getName().equals(Tunnels.CAPABILITY))
         .forEach(asked::setTunnel);

@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 @ReleaseOnly(cheaper = {"RecoveryStoryTest", "VolumeStoryTest", "BackupStoryTest"})
 class TutorialStoryTest {
 
-  /// The only commands that are not run. `dist/test` installs and purges the package.
+  /// The only commands on nodes that are not run. `dist/test` installs and purges the package, and
+  /// `dist/ssh-test` runs the laptop's commands.
   private static final Set<String> NOT_RUN =
       Set.of("apt update && apt install ./skein_*.deb", "apt purge skein");
 
@@ -63,7 +64,7 @@ class TutorialStoryTest {
   }
 
   private void follow(Transcript step) throws Exception {
-    if (NOT_RUN.contains(step.command())) {
+    if (NOT_RUN.contains(step.command()) || step.machine().equals("laptop")) {
       return;
     }
     if (REPEATED.matcher(step.command()).matches()) {

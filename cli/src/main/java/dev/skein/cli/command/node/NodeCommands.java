@@ -3,6 +3,7 @@ package dev.skein.cli.command.node;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.command.cluster.ClusterCommands;
 import dev.skein.cli.command.service.ServiceUpdateCommand;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.task.NodeLookup;
@@ -31,6 +32,8 @@ public final class NodeCommands {
     return new Group(
         "Manage the nodes of a swarm",
         Entry.ls("List the nodes", NodeListCommand::leaf),
+        new Entry(
+            "add", "Install Skein on machines over ssh, and join them", ClusterCommands::addNode),
         new Entry("inspect", "Show everything about nodes", NodeInspectCommand::leaf),
         new Entry("ps", "List the tasks on nodes", NodeCommands::ps),
         new Entry("top", "Show what nodes and their tasks use", StatsCommands::node),

@@ -1,0 +1,76 @@
+package dev.skein.cli.command.cluster;
+
+import dev.skein.model.NumericAddress;
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// What is known of a machine before anything is changed.
+///
+/// @param name as the user has written it
+/// @param report by the keys of `machine.sh`, and `dialed` and `chosen` from the client
+record MachineFacts(String name, Map<String, String> report) {
+  private static final String RENAME = "run there: hostnamectl set-hostname NAME";
+
+  /// The value of a key; empty if there is none.
+  String text(String key) {
+    return report.getOrDefault(key, "");
+  }
+
+  /// Whether an address is on one of the machine's interfaces.
+  boolean owns(InetAddress address) {
+    return parsed(text("addresses").split(" ")).anyMatch(address::equals);
+  }
+
+  /// The addresses at which other nodes may reach it, the best first: the one that ssh has dialed,
+  /// the one at which it has arrived, and the default route's. IPv4 goes before IPv6.
+  List<InetAddress> candidates() {
+    if (!text("chosen").isEmpty()) {
+      return parsed(text("chosen")).toList();
+    }
+    return parsed(text("dialed"), text("arrival"), text("source"))
+        .filter(address -> !address.isLoopbackAddress() && !address.isLinkLocalAddress())
+        .distinct()
+        .sorted(Comparator.comparing(address -> address instanceof Inet6Address))
+        .toList();
+  }
+
+  private static Stream<InetAddress> parsed(String... texts) {
+    return Stream.of(texts).flatMap(text -> NumericAddress.parse(text).stream());
+  }
+
+  /// Says how to open a port, such as `2377/udp`.
+  String openingAdvice(String port) {
+    return text("opening").replace("PORT", port);
+  }
+
+  /// Returns what keeps the machine out of the cluster, with its remedy; empty if nothing does.
+  ///
+  /// @param earlier the machines before it on the command line
+  String problem(List<MachineFacts> earlier, ClusterFacts cluster) {
+    var hostname = text("hostname");
+    var isMember = cluster.node(text("node")).isPresent();
+    for (var other : earlier) {
+      if (other.text("boot").equals(text("boot"))) {
+        return "it is the same machine as " + other.name;
+      } else if (!isMember && other.text("hostname").equals(hostname)) {
+        return other.name + " has the host name " + hostname + " too; " + RENAME;
+      }
+    }
+    if (isMember) {
+      return "";
+    } else if (!text("state").isEmpty() && !text("state").equals("inactive")) {
+      return "it belongs to another cluster, or was removed from this one; to give that up with its"
+                 + " tasks, run there: skein swarm leave --force";
+    } else if (cluster.named(hostname).isPresent()) {
+      return "the cluster has a node %s already; remove that with \"skein node rm\", or %s"
+          .formatted(hostname, RENAME);
+    } else if (text("problems").isEmpty() && candidates().isEmpty()) {
+      return "it has no address that other nodes could use: name one with --advertise-addr";
+    }
+    return text("problems");
+  }
+}

@@ -2,13 +2,17 @@ package dev.skein.manager;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RoutingConfig;
+import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
+import java.security.SecureRandom;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
@@ -44,6 +48,23 @@ class BootstrapTest {
     assertThat(recovered(FIRST, false).getAcme().getAgreeTerms()).isTrue();
     assertThat(recovered(SECOND, false).getAcme().getAgreeTerms()).isFalse();
     assertThat(recovered(SECOND, true).getAcme().getAgreeTerms()).isTrue();
+  }
+
+  @Test
+  void aClusterFoundedWithEncryptionNeverHasPlainText() {
+    var random = new SecureRandom();
+    var now = Instant.parse("2026-01-01T00:00:00Z");
+    var settings = Cluster.newBuilder().setId("c");
+    settings.getSpecBuilder().getTunnelBuilder().setEnabled(true);
+    var first = Node.newBuilder().setId("m1").build();
+    var store = new InMemoryStore();
+    store.commit(
+        Bootstrap.create(settings.build(), RootAuthority.create(now, random), first, now, random));
+    assertThat(ClusterTunnel.phase(store.state())).isEqualTo(TunnelPhase.TUNNEL_PHASE_ON);
+
+    store.commit(Bootstrap.aloneAgain(store.state(), spec(FIRST, true, "10.0.0.1"), first, now));
+    assertThat(ClusterTunnel.settings(store.state()).getEnabled()).isTrue();
+    assertThat(ClusterTunnel.phase(store.state())).isEqualTo(TunnelPhase.TUNNEL_PHASE_ON);
   }
 
   @Test

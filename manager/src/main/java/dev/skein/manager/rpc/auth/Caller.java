@@ -18,7 +18,7 @@ public record Caller(String nodeId, NodeRole role, @Nullable Instant outOfDate) 
   /// Set by [CallerInterceptor] for the duration of a call.
   public static final Context.Key<Caller> KEY = Context.keyWithDefault("skein-caller", ANONYMOUS);
 
-  /// The IP address that the current call comes from; empty for a loopback address.
+  /// The IP address that the current call comes from; empty if it is loopback or link-local.
   public static final Context.Key<String> SOURCE = Context.keyWithDefault("skein-source", "");
 
   public static Caller current() {

@@ -272,6 +272,7 @@ public final class CallerInterceptor implements ServerInterceptor {
   private static String source(ServerCall<?, ?> call) {
     return call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR) instanceof InetSocketAddress at
             && !at.getAddress().isLoopbackAddress()
+            && !at.getAddress().isLinkLocalAddress()
         ? at.getAddress().getHostAddress()
         : "";
   }

@@ -71,6 +71,11 @@ export function useRights(): { isAdmin: boolean; seesAll: boolean; manages(stack
   return {
     isAdmin,
     seesAll: isAdmin || (caller?.Role === "viewer" && !caller.Stacks?.length),
-    manages: (stack) => isAdmin || (caller?.Role === "deployer" && (caller.Stacks ?? []).includes(stack)),
+    manages: (stack) => isAdmin || (caller?.Role === "deployer" && (caller.Stacks ?? []).some((own) => covers(own, stack))),
   };
+}
+
+/** Whether one of a user's stacks, which may be a pattern such as `pr-*`, names this stack. */
+function covers(own: string, stack: string): boolean {
+  return own.endsWith("*") ? stack.startsWith(own.slice(0, -1)) : own === stack;
 }

@@ -28,6 +28,7 @@ export function Stacks(): VNode {
           { title: "Memory", sort: "memory", style: "number wide", cell: (row) => memoryOf(row.Load) },
           { title: "Revision", style: "number wide", cell: (row) => row.Revision || "–" },
           { title: "Updated", sort: "updated", style: "number wide", cell: (row) => <Age time={row.UpdatedAt} /> },
+          { title: "Expires", style: "number wide", cell: (row) => <Age time={row.ExpiresAt} /> },
         ]}
       />
     </Page>

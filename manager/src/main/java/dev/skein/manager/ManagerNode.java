@@ -56,6 +56,7 @@ import dev.skein.manager.service.autoscale.Autoscaler;
 import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.log.LogBroker;
+import dev.skein.manager.stack.StackVolumeSweeper;
 import dev.skein.manager.upgrade.UpgradeService;
 import dev.skein.manager.volume.backup.RepositoryChecker;
 import dev.skein.manager.volume.backup.VolumeBackupService;
@@ -242,6 +243,7 @@ public final class ManagerNode implements AutoCloseable {
                 new OutboundProxies(System.getenv()),
                 config.clock()),
             new BackupScheduler(store, config.nodeId(), backups, config.clock(), config.random()),
+            new StackVolumeSweeper(store, questions),
             new RepositoryChecker(store, questions, config.nodeId(), config.clock()),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
     var reports = new DoctorReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);

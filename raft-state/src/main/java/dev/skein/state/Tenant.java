@@ -10,13 +10,15 @@ import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.ToIntFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The names that are a user's by its stacks or its shares. A name belongs to the longest stack
-/// that it begins with: `shop_db_data` is `shop`'s only while no stack `shop_db` is known. Made for
-/// one request; not thread-safe.
+/// that it begins with: `shop_db_data` is `shop`'s only while no stack `shop_db` is known. A user's
+/// pattern, such as `pr-*`, counts as a stack with the names that begin with `pr-`. Made for one
+/// request; not thread-safe.
 public final class Tenant {
   /// Says which stack an object belongs to.
   public static final String LABEL = "com.docker.stack.namespace";
@@ -42,7 +44,13 @@ public final class Tenant {
   }
 
   public boolean hasStack(String name) {
-    return !name.isEmpty() && principal.getStacksList().contains(name);
+    return principal.getStacksList().stream()
+        .anyMatch(own -> own.endsWith("*") ? name.startsWith(prefix(own)) : own.equals(name));
+  }
+
+  /// What the names of a stack's objects begin with.
+  private static String prefix(String stack) {
+    return stack.endsWith("*") ? stack.substring(0, stack.length() - 1) : stack + "_";
   }
 
   public Stream<String> shares(ShareKind kind) {
@@ -92,10 +100,12 @@ public final class Tenant {
       String name, Collection<String> stacks, UnaryOperator<String> spelling) {
     var spelt = spelling.apply(name);
     var fitting =
-        stacks.stream().filter(each -> spelt.startsWith(spelling.apply(each + "_"))).toList();
-    var most =
-        fitting.stream().mapToInt(each -> spelling.apply(each + "_").length()).max().orElse(0);
-    return fitting.stream().filter(each -> spelling.apply(each + "_").length() == most).toList();
+        stacks.stream().filter(each -> spelt.startsWith(spelling.apply(prefix(each)))).toList();
+    // `shop` and `shop-*` begin images' names alike. The stack then keeps its images.
+    ToIntFunction<String> rank =
+        each -> 2 * spelling.apply(prefix(each)).length() - (each.endsWith("*") ? 1 : 0);
+    var most = fitting.stream().mapToInt(rank).max().orElse(0);
+    return fitting.stream().filter(each -> rank.applyAsInt(each) == most).toList();
   }
 
   // ---- Images

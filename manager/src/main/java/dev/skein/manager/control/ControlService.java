@@ -502,7 +502,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void removeStack(StackRequest request, StreamObserver<DeployStackResponse> observer) {
-    UnaryResponse.to(observer, () -> stacks.remove(request.getName()));
+    UnaryResponse.to(observer, () -> stacks.remove(request.getName(), request.getVolumes()));
   }
 
   @Override

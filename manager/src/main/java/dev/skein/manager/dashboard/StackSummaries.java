@@ -88,6 +88,9 @@ record StackSummaries(ViewContext context) {
           Times.compare(service.getUpdatedAt(), updated) > 0 ? service.getUpdatedAt() : updated;
     }
     row.setServices(conditions.tally()).setUpdatedAt(updated);
+    if (stack != null && stack.hasExpiry()) {
+      row.setExpiresAt(stack.getExpiry().getAt());
+    }
     row.setCondition(condition(row.getServices(), latest.getState()));
     return new ResultPage.Entry<>(
         name,

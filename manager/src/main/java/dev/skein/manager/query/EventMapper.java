@@ -90,6 +90,11 @@ final class EventMapper {
     if (after == null) {
       return event;
     }
+    if (before != null && !before.getExpiry().getReached() && after.getExpiry().getReached()) {
+      var old = before.getExpiry();
+      var isDue = old.hasAt() && Times.compare(old.getAt(), after.getExpiry().getAt()) <= 0;
+      return event.putAttributes("state", isDue ? "expired" : "removing");
+    }
     var latest = Stacks.latest(after);
     var earlier = before == null ? StackRevision.getDefaultInstance() : Stacks.latest(before);
     event.putAttributes("revision", Long.toString(latest.getNumber()));

@@ -200,6 +200,14 @@ final class ResourceSteps {
         RemoveObjectRequest.newBuilder().setKindValue(kind.number()).setRef(id).build());
   }
 
+  /// Removes all objects of the stack, and returns the reasons for those that stay.
+  static List<String> removeAll(TrialState trial, String stack) throws Rejection {
+    for (var service : trial.state().services().values()) {
+      removeService(trial, stack, service.getSpec().getName());
+    }
+    return prune(trial, stack, StackDefinition.getDefaultInstance());
+  }
+
   /// Removes the service if it is still the stack's.
   static void removeService(TrialState trial, String stack, String name) throws Rejection {
     var service = trial.state().serviceByName(name);

@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.SharedVolumeAffinity;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
@@ -29,6 +30,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import dev.skein.state.StateLimits;
+import dev.skein.state.Tenant;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -64,7 +66,7 @@ public final class StackAdmission {
   /// An accepted request.
   ///
   /// @param changes to commit in this order; empty if there is nothing to do. They may need several
-  ///     change sets, and a deployment begins only with the last change.
+  ///   change sets, and a deployment begins only with the last change.
   public record Decision(DeployStackResponse answer, List<Change> changes) {
     /// The first changes, as many as fit into a change set.
     public List<Change> nextSet() {
@@ -89,6 +91,8 @@ public final class StackAdmission {
     }
     var name = request.getName();
     var stack = StackRevisions.withCompleted(state, withAuths(storedOrNew(state, name), request));
+    requireNotRemoved(state, stack);
+    var renewed = ExpiringStacks.renewed(state, stack, request, now);
     var problems = new StackErrors();
     var timeout =
         request.hasTimeout() ? Times.duration(request.getTimeout()) : StackRevisions.TIMEOUT;
@@ -119,9 +123,17 @@ public final class StackAdmission {
       var specs = definition.getServicesList().stream().map(StackService::getSpec).toList();
       dryRun.answer().addAllWarnings(OrphanedServices.ofRenamedProject(state, name, specs));
     }
-    if (isCurrent(state, stack, definition, revision, dryRun)) {
-      return unchanged(stack, dryRun);
+    if (renewed.hasExpiry()) {
+      dryRun.answer().setExpiresAt(renewed.getExpiry().getAt());
+    } else if (stack.hasExpiry()) {
+      dryRun.answer().addWarnings("with this deployment, stack " + name + " no longer expires");
     }
+    if (isCurrent(state, stack, definition, revision, dryRun)) {
+      return renewed.equals(stack)
+          ? unchanged(stack, dryRun)
+          : decided(state, renewed, dryRun, List.of());
+    }
+    stack = renewed;
     var running = DefinitionMapper.ofRunning(state, name).setId(ids.apply("running")).build();
     if (stack.getRevisionsCount() == 0 && running.getServicesCount() > 0 && !dryRun.isNeedless()) {
       changes.addAll(0, stored(state, running, name, problems));
@@ -167,15 +179,29 @@ public final class StackAdmission {
         : revision;
   }
 
-  private void requireSeen(String name) throws Rejection {
-    if (DeployerRights.limits(principal) && !principal.getStacksList().contains(name)) {
+  private static void requireNotRemoved(ClusterState state, Stack stack) throws Rejection {
+    if (stack.getExpiry().getReached()) {
+      var left =
+          StackVolumes.of(state, stack).stream()
+              .map(each -> ", with volume " + each.name() + " on " + NodeNames.of(each.node()))
+              .findFirst();
+      throw Rejection.precondition(
+          "stack %1$s is being removed%2$s: wait, or keep its remaining volumes with \"skein stack"
+              + " rm %1$s\"",
+          stack.getSpec().getName(), left.orElse(""));
+    }
+  }
+
+  private void requireSeen(ClusterState state, String name) throws Rejection {
+    if (DeployerRights.limits(principal) && !new Tenant(principal, state).hasStack(name)) {
       throw Rejection.notFound("stack %s not found", name);
     }
   }
 
   public Decision rollback(ClusterState state, RollbackStackRequest request) throws Rejection {
-    requireSeen(request.getName());
+    requireSeen(state, request.getName());
     var stack = StackRevisions.withCompleted(state, StackViews.stack(state, request.getName()));
+    requireNotRemoved(state, stack);
     var target =
         request.getRevision() == 0
             ? StackRevisions.earlierGood(stack)
@@ -193,20 +219,23 @@ public final class StackAdmission {
   }
 
   /// Removes the stack with all that belongs to it, unless something outside uses that.
-  public Decision remove(ClusterState state, String name) throws Rejection {
+  ///
+  /// @param volumes whether its volumes go too; the planner then ends the removal
+  public Decision remove(ClusterState state, String name, boolean volumes) throws Rejection {
     if (name.isEmpty()) {
       throw invalid("no stack was named");
     }
-    requireSeen(name);
+    requireSeen(state, name);
     var trial = new TrialState(state, now);
     var stack = state.byName(Kinds.STACK, name);
-    if (stack != null && stack.getSpec().getName().equals(name)) {
+    if (volumes) {
+      var begun = ExpiringStacks.reached(StackViews.stack(state, name), true, now);
+      Admission.requireKnown(state, begun);
+      trial.apply(List.of(begun));
+    } else if (stack != null && stack.getSpec().getName().equals(name)) {
       trial.apply(StackRevisions.removal(stack));
     }
-    for (var service : state.services().values()) {
-      ResourceSteps.removeService(trial, name, service.getSpec().getName());
-    }
-    var warnings = ResourceSteps.prune(trial, name, StackDefinition.getDefaultInstance());
+    var warnings = ResourceSteps.removeAll(trial, name);
     if (trial.changes().isEmpty() && warnings.isEmpty()) {
       throw Rejection.notFound("stack %s not found", name);
     }
@@ -215,6 +244,9 @@ public final class StackAdmission {
             .addAllChanges(DeploymentDryRun.removals(state, trial.state(), name))
             .addAllWarnings(DiskWarnings.between(state, trial.state()))
             .addAllWarnings(warnings);
+    if (volumes) {
+      answer.setExpiresAt(Times.timestamp(now));
+    }
     return new Decision(answer.build(), trial.changes());
   }
 

@@ -43,8 +43,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Carries out the deployments of stacks, one step a round: networks, secrets and configs, then
-/// each service once its dependencies hold, then the removals. Between deployments it only forgets
-/// the stacks of which nothing is left.
+/// each service once its dependencies hold, then the removals. Between deployments it removes the
+/// stacks that have expired, and forgets those of which nothing is left.
 ///
 /// Each step also writes the stack, so that it fails if a user has just changed or removed that.
 /// The planner runs last in a round, so that no task is planned for a step that fails.
@@ -87,6 +87,13 @@ public final class StackPlanner implements Planner {
       }
       wakes.add(new Wakeup(new DirtyKey.OfStacks(), step.changesAt));
     }
+    for (var stack : state.objects(Kinds.STACK).values()) {
+      var mayGoOn =
+          dirty.stacks() || (stack.getExpiry().getReached() && concerns(dirty, state, stack));
+      if (changes.isEmpty() && stack.hasExpiry() && mayGoOn) {
+        changes.addAll(ExpiringStacks.step(state, stack, now, wakes));
+      }
+    }
     if (changes.isEmpty()) {
       tidy(state, dirty, now, changes, wakes);
     }
@@ -114,7 +121,9 @@ public final class StackPlanner implements Planner {
     Stacks.KINDS.forEach(kind -> alive.addAll(Stacks.counts(state, kind).keySet()));
     for (var stack : state.objects(Kinds.STACK).values()) {
       stack.getRevisionsList().forEach(revision -> needed.add(revision.getDefinitionId()));
-      if (!Stacks.isDeploying(stack) && !alive.contains(stack.getSpec().getName())) {
+      if (!Stacks.isDeploying(stack)
+          && !stack.getExpiry().getVolumes()
+          && !alive.contains(stack.getSpec().getName())) {
         changes.add(ChangeSets.remove(Kinds.STACK, stack.getId(), stack.getVersion()));
       }
     }

@@ -44,9 +44,10 @@ public record StackRequests(
     return carryOut(change, request.getDryRun());
   }
 
-  public DeployStackResponse remove(String name) throws StatusException, InterruptedException {
+  public DeployStackResponse remove(String name, boolean volumes)
+      throws StatusException, InterruptedException {
     var admission = admission();
-    var change = new ChangeStack(name, state -> admission.remove(state, name));
+    var change = new ChangeStack(name, state -> admission.remove(state, name, volumes));
     // A later decision has only what is left to remove.
     var answer = carryOut(change, true);
     return answer.toBuilder().setIndex(carryOut(change, false).getIndex()).build();

@@ -31,8 +31,11 @@ public final class StackViews {
         .forEach((name, count) -> stacks.computeIfAbsent(name, named).setServices(count));
     for (var stack : state.objects(Kinds.STACK).values()) {
       var latest = Stacks.latest(stack);
-      stacks
-          .computeIfAbsent(stack.getSpec().getName(), named)
+      var summary = stacks.computeIfAbsent(stack.getSpec().getName(), named);
+      if (stack.hasExpiry()) {
+        summary.setExpiry(stack.getExpiry());
+      }
+      summary
           .setRevision(latest.getNumber())
           .setState(latest.getState())
           .setUpdatedAt(stack.getUpdatedAt());

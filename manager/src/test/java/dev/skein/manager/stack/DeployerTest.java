@@ -33,6 +33,7 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.ShareKind;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.User;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kind;
@@ -307,7 +308,7 @@ class DeployerTest extends StackWorld {
       notFound(() -> update(UpdateServiceRequest.newBuilder().setRef(ref).setRollback(true)));
       notFound(() -> ExecTarget.find(ReadScope.of(caller(), world.state()), ref));
     }
-    notFound(() -> admission().remove(world.state(), "shop_db"));
+    notFound(() -> admission().remove(world.state(), "shop_db", false));
     inFile("shop_web", "");
     denied(() -> admission().deploy(world.state(), file.clone().setName("shop_db").build()));
 
@@ -426,7 +427,8 @@ class DeployerTest extends StackWorld {
     deployed();
     rollBack(2);
     finish();
-    assertThat(commit(admission().remove(world.state(), "shop")).getChangesCount()).isEqualTo(1);
+    assertThat(commit(admission().remove(world.state(), "shop", false)).getChangesCount())
+        .isEqualTo(1);
   }
 
   @Test
@@ -472,6 +474,38 @@ class DeployerTest extends StackWorld {
     var older = push('b', "shop-web");
     push('c', "shop-web");
     createByHand(of("shop_web", inContainer("image: 'shop-web@" + older + "'")));
+  }
+
+  @Test
+  void aPatternGivesTheStacksThatBeginWithItAndNoOthers() throws Throwable {
+    asAdmin(() -> createByHand(of("shop_web", "")));
+    alice.clearStacks().addStacks("pr-*");
+    var mount = "mounts { type: MOUNT_TYPE_VOLUME source: '%s' target: '/d' }";
+    var image = "image: 'pr-1-web@" + push('a', "pr-1-web") + "' ";
+    createByHand(of("pr-1_web", inContainer(image + mount.formatted("pr-1_data"))));
+    for (var name : List.of("pr_web", "pro-1_web", "PR-2_web", "shop_db")) {
+      denied(() -> createByHand(of(name, "")));
+    }
+    denied(() -> createByHand(of("pr-2_web", inContainer(mount.formatted("shop_data")))));
+    denied(() -> push('b', "shop-web"));
+    notFound(() -> admission().remove(world.state(), "shop", true));
+    commit(admission().remove(world.state(), "pr-1", false));
+    assertThat(Stacks.members(world.state(), Kinds.SERVICE, "pr-1")).isEmpty();
+  }
+
+  @Test
+  void aStackKeepsItsImagesBesideAPatternThatExtendsItsName() throws Throwable {
+    asAdmin(() -> createByHand(of("shop_web", "")));
+    var previews = User.newBuilder();
+    previews
+        .getSpecBuilder()
+        .setName("ci")
+        .setRole(UserRole.USER_ROLE_DEPLOYER)
+        .addStacks("shop-*");
+    asAdmin(() -> create(Kinds.USER.wrap(previews.build())));
+    push('a', "shop-web");
+    alice.clearStacks().addStacks("shop-*");
+    denied(() -> push('b', "shop-web"));
   }
 
   @Test

@@ -230,18 +230,18 @@ class StackAdmissionTest extends StackWorld {
     file.getContentBuilder().addNetworksBuilder().setName("net");
     spec("web").getTaskTemplateBuilder().addNetworksBuilder().setTarget("net");
     deployed();
-    assertThat(lines(commit(admission().remove(world.state(), "shop"))))
+    assertThat(lines(commit(admission().remove(world.state(), "shop", false))))
         .containsExactly("REMOVE web", "REMOVE net", "REMOVE key");
     assertThat(deployed().getRevision()).isEqualTo(1);
 
     var other = service("web").getSpec().toBuilder().setName("other").clearLabels();
     other.getTaskTemplateBuilder().getContainerSpecBuilder().clearSecrets();
     createByHand(other);
-    assertThat(commit(admission().remove(world.state(), "shop")).getWarningsList())
+    assertThat(commit(admission().remove(world.state(), "shop", false)).getWarningsList())
         .containsExactly("network net is in use by service other, so it stays");
     world.passWorking(ofSeconds(1));
     assertThat(world.state().objects(Kinds.SECRET).values()).isEmpty();
-    assertThatThrownBy(() -> admission().remove(world.state(), ""))
+    assertThatThrownBy(() -> admission().remove(world.state(), "", false))
         .hasMessage("no stack was named");
     assertThatThrownBy(() -> rollBack(0)).hasMessage("stack shop not found");
   }

@@ -31,7 +31,7 @@ class StoredImagesOfStacksTest extends StackWorld {
         .isEqualTo("a kept revision of a stack");
     assertThat(world.state().objects(Kinds.IMAGE).size()).isEqualTo(3);
 
-    commit(admission().remove(world.state(), "shop"));
+    commit(admission().remove(world.state(), "shop", false));
     world.passWorking(ofSeconds(20)).pass(StoredImages.GRACE);
     assertThat(world.state().objects(Kinds.IMAGE).isEmpty()).isTrue();
   }

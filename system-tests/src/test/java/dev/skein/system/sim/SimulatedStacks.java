@@ -75,7 +75,7 @@ final class SimulatedStacks {
         var rollback = RollbackStackRequest.newBuilder().setName(NAME).build();
         ask((admission, state) -> admission.rollback(state, rollback));
       }
-      case 2 -> ask((admission, state) -> admission.remove(state, NAME));
+      case 2 -> ask((admission, state) -> admission.remove(state, NAME, false));
       case 3 ->
           cluster.propose(
               new RemoveService(

@@ -59,6 +59,10 @@ final class ContainerLabStoryTest {
 
   @Nested
   @Order(1)
+  final class Pipeline extends PipelineStory {}
+
+  @Nested
+  @Order(1)
   final class ComposeSequence extends ComposeSequenceStory {}
 
   /// Late, because its worker joins again as a new node.

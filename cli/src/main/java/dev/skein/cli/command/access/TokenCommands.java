@@ -59,7 +59,8 @@ public final class TokenCommands {
         .calls(UserCommands.explained(TokenCommands::issue));
   }
 
-  private static Duration lifetime(String text) {
+  /// Reads the value of `--expires`; zero for `never`.
+  public static Duration lifetime(String text) {
     if (text.equals("never")) {
       return Duration.ZERO;
     }

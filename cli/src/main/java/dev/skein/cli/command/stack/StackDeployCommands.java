@@ -6,6 +6,7 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnknownOutcomeException;
+import dev.skein.cli.command.access.TokenCommands;
 import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.Diagnostics;
@@ -19,12 +20,14 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.RuntimeKind;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.StackAction;
 import dev.skein.proto.v1.StackChange;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -35,10 +38,20 @@ final class StackDeployCommands {
   /// The leader answers an identical request with the revision that it has made of the first.
   private static final int ATTEMPTS = 3;
 
+  private static final String TOO_OLD_TO_EXPIRE =
+      "This daemon or the leader is too old for --expires: upgrade the cluster.";
+
   private static final List<Flag> FLAGS =
       List.of(
           Flag.list("service", 's', "name", "Only this service; can be repeated"),
           Flag.bool("prune", "Remove the services that are not in the file"),
+          Flag.of(
+                  "expires",
+                  "duration",
+                  "Remove the stack unless it is deployed again within this time",
+                  TokenCommands::lifetime)
+              .byDefault("never"),
+          Flag.bool("expire-volumes", "Remove the stack's volumes too when it expires"),
           BindConflictCheck.FLAG);
 
   private StackDeployCommands() {}
@@ -60,6 +73,7 @@ final class StackDeployCommands {
         .examples(
             "skein stack deploy",
             "skein stack deploy --rollback-on-failure -c compose.yaml -c production.yaml shop",
+            "skein stack deploy --expires 7d --expire-volumes pr-42",
             "skein stack deploy --service web")
         .calls(
             (context, arguments, client) ->
@@ -114,9 +128,12 @@ final class StackDeployCommands {
           send(client, images.asTheyWouldBe().setDryRun(true)),
           binds.changed());
     }
-    if (images.needPublishing()) {
+    if (images.needPublishing() || request.hasExpiresAfter()) {
       // A build takes long, and moves a tag: first let the leader find the request's errors.
-      var _ = send(client, images.unpublished().setDryRun(true));
+      var tried = send(client, images.unpublished().setDryRun(true));
+      if (request.hasExpiresAfter() && !tried.hasExpiresAt()) {
+        throw new FailureException(TOO_OLD_TO_EXPIRE);
+      }
     }
     var published = images.published();
     binds.announce(published);
@@ -154,6 +171,13 @@ final class StackDeployCommands {
       throw new UsageException("--timeout must be longer than 0");
     }
     arguments.copyDuration("timeout", request::setTimeout);
+    var lifetime = arguments.get("expires", Duration.class);
+    if (lifetime != null && !lifetime.isZero()) {
+      request.setExpiresAfter(Times.proto(lifetime));
+      request.setExpireVolumes(arguments.is("expire-volumes"));
+    } else if (arguments.is("expire-volumes")) {
+      throw new UsageException("--expire-volumes needs --expires with a time");
+    }
     if (request.getPrune() && !chosen.isEmpty()) {
       throw new UsageException("--prune does not go with single services");
     }
@@ -210,6 +234,9 @@ final class StackDeployCommands {
           throw e;
         }
       } catch (ApiException e) {
+        if (String.valueOf(e.getMessage()).matches("(?s).*(ExpiresAfter|ExpireVolumes).*")) {
+          throw new FailureException(TOO_OLD_TO_EXPIRE);
+        }
         // An older daemon refuses the field, and names no orphans.
         if (request.getInactiveCount() == 0
             || !String.valueOf(e.getMessage()).contains("Inactive")) {

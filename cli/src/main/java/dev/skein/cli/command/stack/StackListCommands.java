@@ -11,9 +11,11 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.StackList;
 import dev.skein.proto.v1.StackSummary;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 
 /// `skein stack ls`, `services` and `ps`
@@ -45,8 +47,22 @@ final class StackListCommands {
                     stack.hasUpdatedAt()
                         ? HumanUnits.ago(stack.getUpdatedAt(), context.now())
                         : "");
+    if (list.getStacksList().stream().anyMatch(StackSummary::hasExpiry)) {
+      listing.column("Expires", stack -> expiry(stack, context.now()));
+    } else {
+      listing.field("Expires", _ -> "never");
+    }
     return ListingFlags.print(
         context, arguments, listing.addAll(list.getStacksList()).sortBy("Name"));
+  }
+
+  private static String expiry(StackSummary stack, Instant now) {
+    if (!stack.hasExpiry()) {
+      return "never";
+    }
+    var expiry = stack.getExpiry();
+    var time = "in " + HumanUnits.words(now, Times.instant(expiry.getAt()));
+    return (expiry.getReached() ? "now" : time) + (expiry.getVolumes() ? ", with volumes" : "");
   }
 
   static Leaf services() {

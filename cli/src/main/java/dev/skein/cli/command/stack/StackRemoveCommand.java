@@ -5,17 +5,20 @@ import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.progress.Poller;
 import dev.skein.model.TaskStates;
 import dev.skein.model.UserText;
+import dev.skein.proto.v1.StackList;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /// `skein stack rm`
 final class StackRemoveCommand {
@@ -27,8 +30,10 @@ final class StackRemoveCommand {
     return Leaf.of(
             "[OPTIONS] STACK [STACK...]",
             "Remove stacks with their services, networks, secrets, configs and revisions, and wait"
-                + " until their tasks have stopped. Volumes stay.")
-        .flags(Flag.bool("detach", 'd', "Do not wait for the tasks to stop"))
+                + " until their tasks have stopped. Volumes stay, unless you give --volumes.")
+        .flags(
+            Flag.bool("detach", 'd', "Do not wait for the tasks to stop"),
+            Flag.bool("volumes", "Remove the stack's volumes too; old copies stay for a day"))
         .naming(StackLookup.NAMING)
         .examples("skein stack rm shop")
         .calls(StackRemoveCommand::run);
@@ -36,15 +41,24 @@ final class StackRemoveCommand {
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
+    var volumes = arguments.is("volumes");
     var removed = new ArrayList<String>();
     var code =
         ForEachArgument.run(
             context,
             arguments.positional(),
             stack -> {
-              context.warnOf(
-                  StackLookup.call(
-                      () -> client.delete(RequestTarget.of(StackLookup.PATH, stack).toString())));
+              var target =
+                  RequestTarget.of(StackLookup.PATH, stack)
+                      .withAny("volumes", volumes ? true : null);
+              var answer = StackLookup.call(() -> client.delete(target.toString()));
+              context.warnOf(answer);
+              if (volumes && !answer.getAsJsonObject().has("ExpiresAt")) {
+                throw new FailureException(
+                    stack
+                        + " is removed, but its volumes stay: the cluster is too old for"
+                        + " --volumes");
+              }
               context.announce(UserText.oneLine(stack));
               removed.add(stack);
             });
@@ -54,8 +68,30 @@ final class StackRemoveCommand {
       if (!poller.until(hasLive -> !hasLive)) {
         break;
       }
+      if (volumes) {
+        awaitVolumes(context, client, stack);
+      }
     }
     return code;
+  }
+
+  /// A stack stays listed until its volumes are gone.
+  private static void awaitVolumes(CommandContext context, EngineClient client, String stack)
+      throws IOException {
+    var poller =
+        new Poller<>(
+            context,
+            WAIT_NANOS,
+            () -> client.get(StackLookup.PATH, StackList.getDefaultInstance()));
+    poller
+        .within(TimeUnit.MINUTES.toNanos(1))
+        .until(all -> all.getStacksList().stream().noneMatch(it -> it.getName().equals(stack)));
+    if (poller.hasTimedOut()) {
+      context.warn(
+          ("volumes of %s are in use or on a node that is down, and go later: see \"skein volume ls"
+                  + " --cluster\"")
+              .formatted(stack));
+    }
   }
 
   private static boolean hasLiveTasks(EngineClient client, String stack) throws IOException {

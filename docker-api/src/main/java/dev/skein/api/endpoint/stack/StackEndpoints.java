@@ -66,10 +66,13 @@ public record StackEndpoints(ControlClient control) {
             .answers(
                 StackHistory.class,
                 request -> control.call().getStackHistory(named(request).build())),
-        operation("DELETE /skein/v1/stacks/{name}", "stack.remove", DEPLOY)
-            .answers(
-                DeployStackResponse.class,
-                request -> indexed(request, control.call().removeStack(named(request).build()))));
+        operation("DELETE /skein/v1/stacks/{name}?volumes", "stack.remove", DEPLOY)
+            .answers(DeployStackResponse.class, this::remove));
+  }
+
+  private DeployStackResponse remove(ApiRequest<?> request) throws StatusException {
+    var asked = named(request).setVolumes(request.flag("volumes"));
+    return indexed(request, control.call().removeStack(asked.build()));
   }
 
   private DeployStackResponse deploy(ApiRequest<DeployStackRequest> request)

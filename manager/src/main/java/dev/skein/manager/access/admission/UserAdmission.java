@@ -35,7 +35,7 @@ public final class UserAdmission implements KindRules<User> {
 
   private static final Set<String> RESERVED =
       Set.of(Principals.LEADER.getUser(), Principals.NOBODY.getUser(), "unknown");
-  private static final Pattern STACK = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}");
+  private static final Pattern STACK = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}(-\\*)?");
   private static final Pattern SHARED = Pattern.compile("[!-~]{1,255}");
 
   @Override
@@ -110,7 +110,7 @@ public final class UserAdmission implements KindRules<User> {
       if (!STACK.matcher(stack).matches()) {
         throw invalid(
             "invalid stack name '%s': use 1 to 63 of a-z, A-Z, 0-9, '-', '_' and '.', with a"
-                + " letter or digit first",
+                + " letter or digit first; a pattern ends in '-*'",
             stack);
       }
     }

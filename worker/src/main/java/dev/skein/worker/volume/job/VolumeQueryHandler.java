@@ -49,6 +49,7 @@ public final class VolumeQueryHandler implements AutoCloseable {
           var asked = question.getRecover();
           staging.store().disks().recover(asked.getId(), asked.getName(), site::isOrdered);
         }
+        case SET_ASIDE -> staging.store().setAsideUnlessUsed(question.getSetAside());
         case QUESTION_NOT_SET -> answer.setError("this node is too old for the question");
       }
     } catch (IOException | RuntimeException e) {

@@ -390,6 +390,24 @@ public final class VolumeStore {
         });
   }
 
+  /// Makes an old copy of a volume, which stays for a day, unless tasks or a job use the volume.
+  public void setAsideUnlessUsed(String name) throws IOException {
+    exclusively(
+        name,
+        () -> {
+          var data = existing(name).resolve("_data");
+          if (guard.keeper(name).isEmpty() && users(name).isEmpty()) {
+            // After a crash, only the description may be left.
+            if (Files.exists(data)) {
+              new DurableChanges().rename(data, keepFiles(name, Duration.ofDays(1)));
+            }
+            delete(root.resolve(name));
+            disksChanged();
+          }
+          return name;
+        });
+  }
+
   private static void delete(Path directory) throws IOException {
     // rm would empty a mount at _data itself, and a bind mount of the same file system below it.
     FileTree.requireNoMount(directory);

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -35,5 +36,22 @@ class VolumeStoreTest {
     }
     assertThat(store.removeUnlessUsed("db")).isEmpty();
     assertThat(store.names()).isEmpty();
+  }
+
+  @Test
+  void aVolumeIsSetAsideForADayOnceNoTaskHasIt(@TempDir Path root) throws Exception {
+    var store = new VolumeStore(root, InstantSource.fixed(Instant.EPOCH));
+    var volume = store.acquire(CreateVolumeRequest.newBuilder().setName("db").build(), "t", "/db");
+    var file = Files.writeString(Path.of(volume.getMountpoint(), "rows"), "kept");
+    store.setAsideUnlessUsed("db");
+    assertThat(file).hasContent("kept");
+
+    store.release(_ -> true);
+    store.setAsideUnlessUsed("db");
+    assertThat(store.names()).isEmpty();
+    var copies = new InactiveCopies(root, new DurableChanges());
+    var copy = copies.list(_ -> false).getFirst();
+    assertThat(Path.of(copy.getPath(), "_data", "rows")).hasContent("kept");
+    assertThat(copies.sweep(Instant.EPOCH, _ -> true)).isEqualTo("1970-01-02T00:00:00Z");
   }
 }

@@ -168,6 +168,7 @@ final class NodeLifecycle implements AutoCloseable {
                     new IOException(
                         files.identity() + " is missing; " + files.record() + " is not"));
     var restored = newMember(record, identity);
+    restored.restoreTunnel();
     if (record.getRaftId().isEmpty()) {
       return restored;
     }
@@ -235,7 +236,7 @@ final class NodeLifecycle implements AutoCloseable {
   }
 
   SwarmJoiner joiner(KeyPair keys) {
-    return new SwarmJoiner(files, workers.description(), keys, this::newMember);
+    return new SwarmJoiner(files, workers::description, keys, this::newMember);
   }
 
   /// Makes this node the only manager of its swarm.

@@ -43,12 +43,22 @@ public final class HostTaskNetwork implements TaskNetwork {
   private final RandomGenerator random;
   private final IntPredicate published;
   private final Map<String, List<PortConfig>> attached = new HashMap<>();
+  private volatile @Nullable Guard guard;
+
+  /// Keeps strangers from the assigned ports.
+  public interface Guard {
+    /// Takes all tasks' ports, except for those in host mode. Must not block.
+    void assigned(List<PortConfig> ports);
+
+    /// Blocks until all that the guard was told is in effect.
+    void settle() throws IOException;
+  }
 
   /// @param address the node's address, which tasks bind and other nodes reach
   /// @param everyAddress whether host-mode ports listen on all addresses of the machine; false when
-  ///     other nodes share the machine
+  ///   other nodes share the machine
   /// @param random chooses where each search starts, so that daemons of one machine don't race for
-  ///     the same port
+  ///   the same port
   /// @param published whether the mesh listens on this port or is about to
   public HostTaskNetwork(
       InetAddress address, boolean everyAddress, RandomGenerator random, IntPredicate published) {
@@ -56,6 +66,35 @@ public final class HostTaskNetwork implements TaskNetwork {
     this.everyAddress = everyAddress;
     this.random = random;
     this.published = published;
+  }
+
+  /// Whether the port is in the assigned range.
+  public static boolean isAssignable(int port) {
+    return port >= FIRST_PORT && port <= LAST_PORT;
+  }
+
+  /// Sets the guard. Call it when all running tasks are adopted.
+  public synchronized void guardWith(Guard newGuard) {
+    guard = newGuard;
+    tellGuard();
+  }
+
+  private void tellGuard() {
+    if (guard != null) {
+      guard.assigned(
+          attached.values().stream().flatMap(List::stream).filter(port -> !isHost(port)).toList());
+    }
+  }
+
+  private void awaitGuard(String taskId) throws NetworkRejection {
+    try {
+      if (guard != null) {
+        guard.settle();
+      }
+    } catch (IOException e) {
+      detach(taskId);
+      throw new NetworkRejection(String.valueOf(e.getMessage()));
+    }
   }
 
   @Override
@@ -72,7 +111,15 @@ public final class HostTaskNetwork implements TaskNetwork {
     return assign(taskId, ports, false, true);
   }
 
-  private synchronized List<PortConfig> assign(
+  private List<PortConfig> assign(
+      String taskId, List<PortConfig> ports, boolean keepTargets, boolean forwarded)
+      throws NetworkRejection {
+    var given = choose(taskId, ports, keepTargets, forwarded);
+    awaitGuard(taskId);
+    return given;
+  }
+
+  private synchronized List<PortConfig> choose(
       String taskId, List<PortConfig> ports, boolean keepTargets, boolean forwarded)
       throws NetworkRejection {
     if (attached.containsKey(taskId)) {
@@ -111,17 +158,20 @@ public final class HostTaskNetwork implements TaskNetwork {
       }
     }
     attached.put(taskId, List.copyOf(given.values()));
+    tellGuard();
     return List.copyOf(given.values());
   }
 
   @Override
   public synchronized void detach(String taskId) {
     attached.remove(taskId);
+    tellGuard();
   }
 
   @Override
   public synchronized void adopt(String taskId, List<PortConfig> ports) {
     attached.put(taskId, List.copyOf(ports));
+    tellGuard();
   }
 
   /// The ports of all live tasks. All protocols share numbers, so a number belongs to one task.

@@ -1,6 +1,7 @@
 package dev.skein.overlay;
 
 import dev.skein.model.NumericAddress;
+import dev.skein.model.Tunnels;
 import java.io.UncheckedIOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
@@ -172,7 +173,8 @@ public final class NodeAddress {
     try {
       var found = new ArrayList<Interface>();
       for (var candidate : NetworkInterface.networkInterfaces().toList()) {
-        if (!onlyUp || candidate.isUp()) {
+        // The tunnel's link only borrows addresses.
+        if (!candidate.getName().startsWith(Tunnels.LINK_PREFIX) && (!onlyUp || candidate.isUp())) {
           Stream<InetAddress> addresses =
               candidate.inetAddresses().filter(address -> !address.isLinkLocalAddress());
           found.add(new Interface(candidate.getName(), addresses.toList()));

@@ -11,6 +11,7 @@ import dev.skein.overlay.wiring.NetworkSandbox;
 import dev.skein.overlay.wiring.NodeNetworkFabric;
 import dev.skein.overlay.wiring.PeerLiveness;
 import dev.skein.overlay.wiring.Underlay;
+import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Guest.Stage;
 import dev.skein.proto.v1.Network;
@@ -142,6 +143,11 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     if (!node.dataAddress().equals(node.address())) {
       description.setDataPathAddr(node.dataAddress().getHostAddress());
     }
+  }
+
+  /// See [KernelSupport#tunnel].
+  public Capability tunnelCapability() {
+    return support.tunnel(node);
   }
 
   /// Checks this node and the way to the other nodes of its networks. Blocks for some seconds.

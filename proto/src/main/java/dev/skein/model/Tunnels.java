@@ -12,6 +12,9 @@ public final class Tunnels {
   /// The number of the managers' TCP port, so that a firewall needs one number.
   public static final int DEFAULT_PORT = 2377;
 
+  /// Begins the name of each node's WireGuard link.
+  public static final String LINK_PREFIX = "skw";
+
   private Tunnels() {}
 
   /// The UDP port of every node.

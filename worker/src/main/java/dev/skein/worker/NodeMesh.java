@@ -1,6 +1,8 @@
 package dev.skein.worker;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.kernel.KernelMesh;
@@ -11,9 +13,12 @@ import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.table.NetworkTable;
+import dev.skein.overlay.tunnel.Tunnel;
 import java.net.InetAddress;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.concurrent.Executor;
 
 /// Chooses a node's routing mesh, and tells the kernel's mesh the other nodes and the MTU.
@@ -50,6 +55,28 @@ final class NodeMesh {
           }
         });
     return node.mesh;
+  }
+
+  /// Tells the tunnel the ports of a table's replicas.
+  static void carry(EndpointTable table, InetAddress self, Tunnel tunnel) {
+    var replicas = new ArrayList<Endpoint>();
+    table.ports().forEach(port -> replicas.addAll(port.endpoints()));
+    for (var service : table.http()) {
+      service.getEndpointsList().stream()
+          .flatMap(endpoint -> endpoint.getPortsList().stream())
+          .map(port -> port.toBuilder().clearPublishedPort().clearTaskAddr().build())
+          .distinct()
+          .forEach(port -> replicas.addAll(Endpoint.behind(service, port)));
+    }
+    var ports = new HashSet<Integer>();
+    var inside = new HashSet<Integer>();
+    for (var replica : replicas) {
+      ports.add(replica.port());
+      if (replica.inside() != null && replica.isOn(self)) {
+        inside.add(replica.inside().getPort());
+      }
+    }
+    tunnel.carry(ports, inside);
   }
 
   /// @param directory the worker's

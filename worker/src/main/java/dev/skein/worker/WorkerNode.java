@@ -11,6 +11,7 @@ import dev.skein.model.Networks;
 import dev.skein.model.SystemAuthorities;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
+import dev.skein.overlay.tunnel.Tunnel;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.LogSettings;
@@ -53,6 +54,7 @@ import dev.skein.worker.volume.store.VolumeService;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -90,6 +92,9 @@ public final class WorkerNode implements AutoCloseable {
   private final MeshDriver driver;
   private final NodeRouting routing;
   private final RouteProber prober;
+  private final InetAddress address;
+  private final Tunnel tunnel;
+  private final HostTaskNetwork hostPorts;
   private final NodeNetworks networks;
   private final InProcessGrpcServer local;
   private final NodeDescriber describer;
@@ -122,20 +127,26 @@ public final class WorkerNode implements AutoCloseable {
       WorkerConfig config,
       TransferConfig transfer,
       EncryptedRecord routingStore,
+      Tunnel tunnel,
       ManagerConnector connector,
       AgentListener listener)
       throws IOException {
+    this.tunnel = tunnel;
+    address = config.address();
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     runtimes.containers().allowPrivileged(config.allowPrivileged());
     runtimes.machines().allowEmulation(config.allowEmulation());
     var leader = new LeaderCalls(() -> Optional.ofNullable(present()).flatMap(Agent::leader));
     transfers = new NodeTransfers(transfer, config.directory(), leader);
+    transfers.onPorts(tunnel::listen, tunnel::dial);
     runtimes.containers().useTransfers(transfers);
     formerNodeIds =
         VolumeNodeHistory.succeed(
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
     driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
+    hostPorts =
+        new HostTaskNetwork(address, config.everyAddress(), config.random(), this::isMeshPort);
     networks =
         new NodeNetworks(
             Underlay.of(
@@ -145,8 +156,7 @@ public final class WorkerNode implements AutoCloseable {
                     config.everyAddress())
                 .withNodeId(config.nodeId()),
             System.getenv().getOrDefault("SKEIN_WIREGUARD", ""),
-            new HostTaskNetwork(
-                config.address(), config.everyAddress(), config.random(), this::isMeshPort),
+            hostPorts,
             config.nanoTime());
     migrator =
         new QemuMigrator(
@@ -195,6 +205,7 @@ public final class WorkerNode implements AutoCloseable {
             .name("worker-takeover")
             .unstarted(() -> takeOver(config, connector, listener));
     runtimes.machines().onChange(this::describeOnceTakenOver);
+    tunnel.onChange(this::describeOnceTakenOver);
     volumes.onChange(this::describeOnceTakenOver);
     mesh.onDrained(this::meshLetGo);
     mesh.onWaiting(this::meshWaits);
@@ -261,7 +272,6 @@ public final class WorkerNode implements AutoCloseable {
   /// Makes and starts the agent, which takes over the tasks of an earlier one.
   private void takeOver(WorkerConfig config, ManagerConnector connector, AgentListener listener) {
     try {
-      var address = config.address().getHostAddress();
       networks.serveNames();
       engine.load();
       routing.restore();
@@ -269,7 +279,7 @@ public final class WorkerNode implements AutoCloseable {
           new Agent(
               new AgentConfig(
                   config.nodeId(),
-                  address,
+                  address.getHostAddress(),
                   config.managers(),
                   config.clock(),
                   config.nanoTime(),
@@ -284,6 +294,7 @@ public final class WorkerNode implements AutoCloseable {
               description(),
               listener);
       migrator.recover();
+      hostPorts.guardWith(tunnel);
       networks.start();
       agent.complete(made);
       engine.attach(made);
@@ -308,6 +319,9 @@ public final class WorkerNode implements AutoCloseable {
   }
 
   private void received(DispatcherMessage message) {
+    if (message.hasTunnel()) {
+      tunnel.update(message.getTunnel());
+    }
     routing.received(message);
     volumes.received(message);
     if (message.hasAccepted()) {
@@ -322,9 +336,23 @@ public final class WorkerNode implements AutoCloseable {
 
   /// Applies the table. Tells the managers at once when the set of unserved ports changes.
   private MeshStatus serve(EndpointTable table) {
-    var status = mesh.apply(table);
+    NodeMesh.carry(table, address, tunnel);
+    // The node's description says what the table waits for.
+    while (!closed && !isSealed()) {
+      LockSupport.parkNanos(NodeNetworks.REPAIR_PERIOD.toNanos());
+    }
+    var status = closed ? mesh.status() : mesh.apply(table);
     noteUnserved();
     return status;
+  }
+
+  private boolean isSealed() {
+    try {
+      tunnel.settle();
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   private synchronized void noteUnserved() {
@@ -430,6 +458,8 @@ public final class WorkerNode implements AutoCloseable {
   public NodeDescription description() {
     var description = describer.describe().toBuilder().addAllFormerNodeIds(formerNodeIds);
     networks.describe(description);
+    description.addCapabilities(networks.tunnelCapability());
+    tunnel.report().ifPresent(description::setTunnel);
     engine.describe(description);
     volumes.describe(description);
     proxyOutage.ifPresent(description::setProxyOutage);

@@ -9,6 +9,7 @@ import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
 import dev.skein.host.process.Programs;
 import dev.skein.model.Defaults;
+import dev.skein.model.Tunnels;
 import dev.skein.node.directory.DaemonProcess;
 import dev.skein.node.swarm.TaskLeftovers;
 import dev.skein.proto.v1.LabPulse;
@@ -226,6 +227,11 @@ public record DevNode(String name, String address, Path directory) {
     }
     TaskLeftovers.remove(data());
     containerd.remove();
+    if (namespace().exists()) {
+      // `wireguard-go` would keep the namespace alive, and ends with its link.
+      var tunnels = namespace().links().stream().filter(it -> it.startsWith(Tunnels.LINK_PREFIX));
+      namespace().ip(tunnels.map(link -> "link delete " + link).toList());
+    }
     if (isIsolated() || namespace().exists()) {
       isolation().remove(this);
     }

@@ -21,20 +21,33 @@ public final class Firewall {
   private static final String LEGACY = "iptables-legacy";
   private static final Path LEGACY_TABLES = Path.of("/proc/thread-self/net/ip_tables_names");
 
-  /// Its chain accepts by policy, but ends with a rule that rejects.
-  private static final String FIREWALLD = "inet firewalld filter_FORWARD";
+  /// Its chains accept by policy, but end with a rule that rejects.
+  private static final String FIREWALLD = "inet firewalld filter_";
+
+  private static final String FORWARD = "FORWARD";
+  private static final String INPUT = "INPUT";
 
   private Firewall() {}
 
   /// Accepts what is forwarded from and to the links whose names start with a prefix. Changes
   /// nothing where that is so already; call it again to follow a firewall's reload.
   public static void open(Namespace host, String prefix) throws IOException {
-    forEachChain(host, true, chain -> open(host, chain, prefix));
-    var legacy = legacyRules(host);
-    for (var side : List.of("-i", "-o")) {
-      if (legacy.contains("-P FORWARD DROP")
+    openHook(host, FORWARD, prefix);
+  }
+
+  /// Like [#open], and also accepts what the links bring to the host itself.
+  public static void openAll(Namespace host, String prefix) throws IOException {
+    openHook(host, FORWARD, prefix);
+    openHook(host, INPUT, prefix);
+  }
+
+  private static void openHook(Namespace host, String hook, String prefix) throws IOException {
+    forEachChain(host, hook, true, chain -> open(host, chain, prefix));
+    var legacy = legacyRules(host, hook);
+    for (var side : hook.equals(INPUT) ? List.of("-i") : List.of("-i", "-o")) {
+      if (legacy.contains("-P " + hook + " DROP")
           && !legacy.contains(side + " " + prefix + "+ -j ACCEPT")) {
-        host.run(LEGACY, "-w", "-A", "FORWARD", side, prefix + "+", "-j", "ACCEPT");
+        host.run(LEGACY, "-w", "-A", hook, side, prefix + "+", "-j", "ACCEPT");
       }
     }
   }
@@ -43,8 +56,8 @@ public final class Firewall {
     if (!handles(host, chain, prefix).isEmpty()) {
       return;
     }
-    if (chain.equals(FIREWALLD)) {
-      openFirewalld(host, prefix);
+    if (chain.startsWith(FIREWALLD)) {
+      openFirewalld(host, chain, prefix);
     } else {
       accept(host, "add rule " + chain, prefix);
     }
@@ -55,11 +68,12 @@ public final class Firewall {
     host.nft(command + " iifname " + rest + command + " oifname " + rest);
   }
 
-  private static void openFirewalld(Namespace host, String prefix) throws IOException {
+  private static void openFirewalld(Namespace host, String chain, String prefix)
+      throws IOException {
     // The administrator may have chosen another zone.
-    if (zoneRules(host, prefix).isEmpty()) {
+    if (zoneRules(host, prefix).stream().allMatch(rule -> rule.contains(comment(prefix)))) {
       try {
-        accept(host, "insert rule " + FIREWALLD, prefix);
+        accept(host, "insert rule " + chain, prefix);
       } catch (IOException e) {
         if (!String.valueOf(e.getMessage()).contains("not permitted")) {
           throw e;
@@ -79,11 +93,21 @@ public final class Firewall {
 
   /// Undoes [#open].
   public static void close(Namespace host, String prefix) throws IOException {
-    forEachChain(host, false, chain -> close(host, chain, prefix));
-    var legacy = legacyRules(host);
+    closeHook(host, FORWARD, prefix);
+  }
+
+  /// Undoes [#openAll].
+  public static void closeAll(Namespace host, String prefix) throws IOException {
+    closeHook(host, FORWARD, prefix);
+    closeHook(host, INPUT, prefix);
+  }
+
+  private static void closeHook(Namespace host, String hook, String prefix) throws IOException {
+    forEachChain(host, hook, false, chain -> close(host, chain, prefix));
+    var legacy = legacyRules(host, hook);
     for (var side : List.of("-i", "-o")) {
       if (legacy.contains(side + " " + prefix + "+ -j ACCEPT")) {
-        host.run(LEGACY, "-w", "-D", "FORWARD", side, prefix + "+", "-j", "ACCEPT");
+        host.run(LEGACY, "-w", "-D", hook, side, prefix + "+", "-j", "ACCEPT");
       }
     }
   }
@@ -92,7 +116,7 @@ public final class Firewall {
     for (var handle : handles(host, chain, prefix)) {
       host.nft("delete rule " + chain + " handle " + handle);
     }
-    if (chain.equals(FIREWALLD)
+    if (chain.startsWith(FIREWALLD)
         && zoneRules(host, prefix).stream().anyMatch(rule -> rule.endsWith("filter_IN_trusted"))) {
       host.run("firewall-cmd", "--zone=trusted", "--remove-interface=" + prefix + "+");
     }
@@ -102,15 +126,15 @@ public final class Firewall {
     void apply(String chain) throws IOException;
   }
 
-  /// Changes each forward chain. A chain's owner may delete it at any moment; a deleted chain
+  /// Changes each chain of a hook. A chain's owner may delete it at any moment; a deleted chain
   /// neither drops packets nor holds our rules, so that is no error.
-  private static void forEachChain(Namespace host, boolean closedOnly, ChainChange change)
-      throws IOException {
-    for (var chain : forwardChains(host, closedOnly)) {
+  private static void forEachChain(
+      Namespace host, String hook, boolean closedOnly, ChainChange change) throws IOException {
+    for (var chain : chains(host, hook, closedOnly)) {
       try {
         change.apply(chain);
       } catch (IOException e) {
-        if (forwardChains(host, closedOnly).contains(chain)) {
+        if (chains(host, hook, closedOnly).contains(chain)) {
           throw e;
         }
       }
@@ -118,18 +142,19 @@ public final class Firewall {
   }
 
   /// The chains of other programs, each as `FAMILY TABLE CHAIN`.
-  private static List<String> forwardChains(Namespace host, boolean closedOnly) throws IOException {
+  private static List<String> chains(Namespace host, String hook, boolean closedOnly)
+      throws IOException {
     var chains = new ArrayList<String>();
     var listing = JsonParser.parseString(host.run("nft", "-j", "list", "chains"));
     for (var element : listing.getAsJsonObject().getAsJsonArray("nftables")) {
       var chain = element.getAsJsonObject().getAsJsonObject("chain");
       if (chain != null
-          && text(chain, "hook").equals("forward")
+          && text(chain, "hook").equalsIgnoreCase(hook)
           && !text(chain, "table").startsWith(OUR_TABLES)) {
         var name =
             String.join(" ", text(chain, "family"), text(chain, "table"), text(chain, "name"));
-        var closed = text(chain, "policy").equals("drop") || name.equals(FIREWALLD);
-        if (name.matches("(ip|inet)( [\\w.-]+){2}") && (closed || !closedOnly)) {
+        var closed = text(chain, "policy").equals("drop") || name.equals(FIREWALLD + hook);
+        if (name.matches("(ip6?|inet)( [\\w.-]+){2}") && (closed || !closedOnly)) {
           chains.add(name);
         }
       }
@@ -154,12 +179,12 @@ public final class Firewall {
     return "comment \"skein " + prefix + "\"";
   }
 
-  private static String legacyRules(Namespace host) throws IOException {
+  private static String legacyRules(Namespace host, String hook) throws IOException {
     var used =
         host.call(
             () ->
                 Files.exists(LEGACY_TABLES)
                     && Files.readAllLines(LEGACY_TABLES).contains("filter"));
-    return used && Programs.find(LEGACY).isPresent() ? host.run(LEGACY, "-w", "-S", "FORWARD") : "";
+    return used && Programs.find(LEGACY).isPresent() ? host.run(LEGACY, "-w", "-S", hook) : "";
   }
 }

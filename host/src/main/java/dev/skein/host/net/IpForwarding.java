@@ -79,7 +79,10 @@ public final class IpForwarding {
     return host.links().stream()
         .anyMatch(
             link ->
-                link.startsWith("skt") || link.startsWith(LOCAL_CLUSTER) || link.equals("skmesh"));
+                link.startsWith("skt")
+                    || link.startsWith("skw")
+                    || link.startsWith(LOCAL_CLUSTER)
+                    || link.equals("skmesh"));
   }
 
   private static boolean isGuarded(Namespace host) {

@@ -103,6 +103,11 @@ public final class DaemonFiles {
     return swarmBackup().resolve("restored");
   }
 
+  /// The last table of the tunnel between nodes; it exists while the node has one.
+  public Path tunnel() {
+    return root.resolve("tunnel");
+  }
+
   public Path worker() {
     return root.resolve("worker");
   }
@@ -206,6 +211,7 @@ public final class DaemonFiles {
       writeRecord(readRecord().orElseThrow().toBuilder().setIncomplete(true).build());
     }
     identityStore.delete();
+    Files.deleteIfExists(tunnel());
     if (Files.exists(daemonId())) {
       StandaloneWorker.forgetMembership(worker());
     } else {

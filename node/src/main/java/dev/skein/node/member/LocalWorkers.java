@@ -6,8 +6,12 @@ import dev.skein.node.process.OpenFiles;
 import dev.skein.node.process.SystemClock;
 import dev.skein.node.upgrade.UpgradeInstaller;
 import dev.skein.overlay.StartupDns;
+import dev.skein.overlay.tunnel.Tunnel;
+import dev.skein.overlay.wiring.KernelSupport;
+import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
+import dev.skein.state.ratis.RaftDialer;
 import dev.skein.worker.NodeDescriber;
 import dev.skein.worker.StandaloneWorker;
 import dev.skein.worker.WorkerConfig;
@@ -24,6 +28,9 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// Creates this machine's workers and describes the machine.
 public final class LocalWorkers {
@@ -34,6 +41,7 @@ public final class LocalWorkers {
   private final String version;
   private final CompletableFuture<Path> socket = new CompletableFuture<>();
   private final NodeDescriber describer;
+  private final String wireGuard = System.getenv().getOrDefault("SKEIN_WIREGUARD", "");
   private final StartupDns names = new StartupDns();
 
   public LocalWorkers(
@@ -57,6 +65,48 @@ public final class LocalWorkers {
     return describer.describe();
   }
 
+  /// Like [#description], with the capability `tunnel` of a member at an address. Blocks.
+  public NodeDescription description(String address) {
+    var own = InetAddress.ofLiteral(address);
+    var node = Underlay.of("trial", own, own, false);
+    return description().toBuilder()
+        .addCapabilities(KernelSupport.of(node, wireGuard).tunnel(node))
+        .build();
+  }
+
+  /// Creates a member's end of the tunnel, which has no effect yet.
+  Tunnel tunnel(Supplier<NodeRecord> member) {
+    var record = member.get();
+    return new Tunnel(
+        Underlay.of(
+            record.getNodeId(),
+            InetAddress.ofLiteral(record.getAdvertiseHost()),
+            InetAddress.ofLiteral(dataHost(record)),
+            true),
+        files.tunnel(),
+        wireGuard,
+        () -> rpcPorts(member.get()),
+        RaftDialer::useRpcPorts,
+        SystemClock.NANOS);
+  }
+
+  private static Tunnel.RpcPorts rpcPorts(NodeRecord record) {
+    var managers =
+        record.getManagersList().stream()
+            .map(address -> address.substring(address.lastIndexOf(':') + 1))
+            .filter(port -> port.matches("\\d{1,5}"))
+            .map(Integer::valueOf);
+    return new Tunnel.RpcPorts(
+        record.getRaftId().isEmpty() ? 0 : record.getPort(),
+        Stream.concat(Stream.of(record.getPort()), managers).collect(Collectors.toSet()));
+  }
+
+  private static String dataHost(NodeRecord record) {
+    return record.getDataPathAddr().isEmpty()
+        ? record.getAdvertiseHost()
+        : record.getDataPathAddr();
+  }
+
   /// Answers the running tasks' names until a worker is created.
   public StartupDns names() {
     return names;
@@ -69,7 +119,11 @@ public final class LocalWorkers {
 
   /// Creates a worker, not yet started, that takes over the tasks running here.
   WorkerNode create(
-      NodeRecord record, PeerTls tls, ManagerConnector managers, AgentListener listener)
+      NodeRecord record,
+      PeerTls tls,
+      Tunnel tunnel,
+      ManagerConnector managers,
+      AgentListener listener)
       throws IOException {
     var config = config(record, files.daemonId(record));
     var host =
@@ -82,7 +136,8 @@ public final class LocalWorkers {
             SystemClock.WALL,
             SystemClock.NANOS);
     var worker =
-        new WorkerNode(config, transfer, files.identityStore().routing(), managers, listener);
+        new WorkerNode(
+            config, transfer, files.identityStore().routing(), tunnel, managers, listener);
     names.close();
     return worker;
   }
@@ -102,10 +157,7 @@ public final class LocalWorkers {
         record.getNodeId(),
         daemonId,
         InetAddress.getByName(record.getAdvertiseHost()),
-        InetAddress.getByName(
-            record.getDataPathAddr().isEmpty()
-                ? record.getAdvertiseHost()
-                : record.getDataPathAddr()),
+        InetAddress.getByName(dataHost(record)),
         // A node that listens only on a loopback address leaves the machine's other addresses to
         // others.
         !InetAddress.getByName(record.getListenAddr()).isLoopbackAddress(),

@@ -19,6 +19,7 @@ import dev.skein.node.process.SystemClock;
 import dev.skein.node.support.Doctor;
 import dev.skein.node.support.MemberSnapshot;
 import dev.skein.node.upgrade.UpgradeInstaller;
+import dev.skein.overlay.tunnel.Tunnel;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
@@ -83,6 +84,7 @@ public final class SwarmMember implements AutoCloseable {
   private final LocalManager manager;
   private final LocalWorkers workers;
   private final AddressWatch addresses;
+  private final Tunnel tunnel;
   private volatile @Nullable WorkerNode worker;
   private volatile @Nullable Node lastSeen;
 
@@ -100,6 +102,7 @@ public final class SwarmMember implements AutoCloseable {
     this.owner = owner;
     this.workers = workers;
     addresses = new AddressWatch(this.record);
+    tunnel = workers.tunnel(this::record);
     identityStore = files.identityStore();
     tls = new NodeTls(identity, SystemClock.WALL);
     channels = new ManagerChannels(tls.channelCredentials());
@@ -198,11 +201,17 @@ public final class SwarmMember implements AutoCloseable {
     return objection == null ? null : objection + "; renewing";
   }
 
+  /// Puts the tunnel that this node last knew into effect. Call it before anything listens.
+  public void restoreTunnel() throws IOException {
+    tunnel.restore();
+  }
+
   /// Starts the worker: it takes over the tasks running here and looks for a manager.
   public void start() throws IOException {
+    restoreTunnel();
     renewer.start();
     BlobStore.ofWorker(files.worker()).takeOver(files.restoredBlobs());
-    var started = workers.create(record(), tls.peers(), channels::now, new Session());
+    var started = workers.create(record(), tls.peers(), tunnel, channels::now, new Session());
     worker = started;
     reportRoots();
     var _ = checkAddresses();
@@ -316,6 +325,7 @@ public final class SwarmMember implements AutoCloseable {
       running.close();
     }
     manager.stop();
+    tunnel.close();
     channels.close();
   }
 

@@ -10,6 +10,7 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.model.Defaults;
 import dev.skein.model.RuntimeKind;
+import dev.skein.model.Tunnels;
 import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;
@@ -173,7 +174,7 @@ final class DoctorHostChecks {
     if (capability.getAvailable()) {
       return ok(check, reason.isEmpty() ? "available" : reason);
     }
-    if (check.equals("rsync") || check.equals("restic") || isForMachines(check)) {
+    if (List.of("rsync", "restic", Tunnels.CAPABILITY).contains(check) || isForMachines(check)) {
       // The node may never need them. A backup or a task that lacks them is a finding of its own.
       return skipped(check, reason);
     }

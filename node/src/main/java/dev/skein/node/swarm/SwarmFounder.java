@@ -77,7 +77,7 @@ public record SwarmFounder(
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
     var settings = DataPathRules.of(request);
     requireUsable(addresses, request.getSpec().getTunnel().getEnabled());
-    requireTunnel(request.getSpec().getTunnel(), settings.getDataPathPort());
+    requireTunnel(addresses, request.getSpec().getTunnel(), settings.getDataPathPort());
     var now = SystemClock.WALL.instant();
     var root = RootAuthority.create(now, random);
     if (request.getSpec().getEncryptionConfig().getAutoLockManagers()) {
@@ -113,7 +113,7 @@ public record SwarmFounder(
     var now = SystemClock.WALL.instant();
     var cluster = RestoredState.cluster(backup, request, now, random);
     requireUsable(addresses, cluster.getSpec().getTunnel().getEnabled());
-    requireTunnel(cluster.getSpec().getTunnel(), cluster.getDataPathPort());
+    requireTunnel(addresses, cluster.getSpec().getTunnel(), cluster.getDataPathPort());
     var identity = firstIdentity(cluster, now);
     if (!asked.getDropNodes()) {
       // The old managers know only the backup's root.
@@ -184,8 +184,9 @@ public record SwarmFounder(
     }
   }
 
-  private void requireTunnel(TunnelSettings tunnel, int dataPathPort) {
-    var lack = tunnel.getEnabled() ? Tunnels.lack(workers.description()) : null;
+  private void requireTunnel(NodeAddresses addresses, TunnelSettings tunnel, int dataPathPort) {
+    var lack =
+        tunnel.getEnabled() ? Tunnels.lack(workers.description(addresses.advertiseHost())) : null;
     if (lack != null) {
       throw new ApiException(400, "this node can't encrypt the traffic between nodes: " + lack);
     }

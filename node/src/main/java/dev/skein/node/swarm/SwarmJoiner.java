@@ -27,15 +27,17 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// `swarm join`: obtains this node's first certificate and, for a manager, joins the Raft group.
 ///
+/// @param describer describes this node at an advertised address
 /// @param keys identify the node to the managers: a retry with the same keys is the same node
 /// @param members creates a member without starting it
 public record SwarmJoiner(
     DaemonFiles files,
-    NodeDescription self,
+    Function<String, NodeDescription> describer,
     KeyPair keys,
     BiFunction<NodeRecord, NodeIdentity, SwarmMember> members) {
 
@@ -74,6 +76,7 @@ public record SwarmJoiner(
     if (!behindNat && !problem.isEmpty() && !addresses.isLocal()) {
       throw new ApiException(400, problem);
     }
+    var self = describer.apply(addresses.advertiseHost());
     var asked =
         IssueCertificateRequest.newBuilder()
             .setAvailability(request.getAvailability())

@@ -4,7 +4,9 @@ import dev.skein.api.http.ApiException;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.identity.NodeIdentity;
 import dev.skein.node.member.SwarmMember;
+import dev.skein.overlay.tunnel.Tunnel;
 import dev.skein.proto.v1.NodeRecord;
+import dev.skein.state.ratis.RaftDialer;
 import dev.skein.worker.StandaloneWorker;
 import java.io.IOException;
 import java.util.function.BiFunction;
@@ -90,6 +92,12 @@ public record SwarmLeaver(
     if (keeps) {
       // The standalone worker takes them over, and removes what is left of the tasks.
       files.keepDaemonId(id);
+    }
+    try {
+      RaftDialer.useRpcPorts(false);
+      Tunnel.purge(record.getNodeId(), files.tunnel());
+    } catch (IOException e) {
+      LOG.warn("something is left of the tunnel of node {}", record.getNodeId(), e);
     }
     try {
       if (keeps) {

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 
 /// The words of `ip`, `bridge` and `nft`. Text from outside enters a command only through here;
 /// invalid text gives an [IllegalArgumentException].
-final class IpArguments {
+public final class IpArguments {
 
   private static final Pattern NAME = Pattern.compile("\\w[\\w.-]{0,63}");
 
@@ -32,13 +32,13 @@ final class IpArguments {
   }
 
   /// Twelve hex digits that stand for a text in a link's name.
-  static String digest(String text) {
+  public static String digest(String text) {
     var hash = UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8));
     return HexFormat.of().toHexDigits(hash.getLeastSignificantBits(), 12);
   }
 
   /// Parses an address, ignoring its prefix length.
-  static InetAddress address(String text) {
+  public static InetAddress address(String text) {
     return NumericAddress.parse(Networks.bare(text))
         .orElseThrow(() -> new IllegalArgumentException("invalid address \"" + text + "\""));
   }
@@ -48,12 +48,12 @@ final class IpArguments {
     return "02:42:" + HexFormat.ofDelimiter(":").formatHex(address(ipv4).getAddress(), 0, 4);
   }
 
-  static String family(InetAddress address) {
+  public static String family(InetAddress address) {
     return address instanceof Inet4Address ? "ip" : "ip6";
   }
 
   /// An anonymous set or map, which must not be empty.
-  static String set(Stream<?> elements) {
+  public static String set(Stream<?> elements) {
     return elements.map(Object::toString).distinct().collect(Collectors.joining(", ", "{ ", " }"));
   }
 

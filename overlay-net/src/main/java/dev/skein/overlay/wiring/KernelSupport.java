@@ -3,6 +3,7 @@ package dev.skein.overlay.wiring;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
 import dev.skein.model.Networks;
+import dev.skein.model.Tunnels;
 import dev.skein.proto.v1.Capability;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -35,8 +36,8 @@ public record KernelSupport(
 
   /// Tries the machine.
   ///
-  /// @param wireGuard a program that implements WireGuard in user space; empty for the kernel's,
-  ///     or else `wireguard-go`
+  /// @param wireGuard a program that implements WireGuard in user space; empty for the kernel's, or
+  ///   else `wireguard-go`
   public static KernelSupport of(Underlay node, String wireGuard) {
     var namespaces =
         unless("root".equals(System.getProperty("user.name")), "the daemon does not run as root")
@@ -61,10 +62,10 @@ public record KernelSupport(
                         !node.dataAddress().equals(InetAddress.ofLiteral("::1")),
                         "WireGuard can't use ::1: advertise another address"))
             .or(() -> program("wg", "wireguard-tools"));
-    if (tools.isPresent() || (wireGuard.isEmpty() && link("wireguard", "").isEmpty())) {
-      return new KernelSupport(namespaces, overlay, tools, wireGuard);
+    var chosen = tools.isPresent() ? wireGuard : wireGuardProgram(wireGuard);
+    if (tools.isPresent() || chosen.isEmpty()) {
+      return new KernelSupport(namespaces, overlay, tools, chosen);
     }
-    var chosen = wireGuard.isEmpty() ? WIREGUARD_GO : wireGuard;
     var encryption =
         program(chosen, WIREGUARD_GO)
             .or(() -> unless(Files.exists(Path.of("/dev/net/tun")), chosen + " needs /dev/net/tun"))
@@ -72,6 +73,13 @@ public record KernelSupport(
                 reason ->
                     wireGuard.isEmpty() ? "the kernel has no WireGuard, and " + reason : reason);
     return new KernelSupport(namespaces, overlay, encryption, chosen);
+  }
+
+  /// The program that implements WireGuard; empty if the kernel does.
+  ///
+  /// @param wanted the user's choice, or empty
+  public static String wireGuardProgram(String wanted) {
+    return wanted.isEmpty() && link("wireguard", "").isPresent() ? WIREGUARD_GO : wanted;
   }
 
   private static Optional<String> unless(boolean fine, String reason) {
@@ -111,6 +119,14 @@ public record KernelSupport(
     return List.of(
         capability(Networks.OVERLAY_CAPABILITY, overlay),
         capability(Networks.ENCRYPTION_CAPABILITY, encryption));
+  }
+
+  /// Whether the node can take part in the tunnel between nodes.
+  public Capability tunnel(Underlay node) {
+    var loopback = node.address().isLoopbackAddress() || node.dataAddress().isLoopbackAddress();
+    var advice =
+        "its address is a loopback address: advertise another, or use \"skein dev up --isolated\"";
+    return capability(Tunnels.CAPABILITY, unless(!loopback, advice).or(() -> encryption));
   }
 
   private static Capability capability(String name, Optional<String> missing) {

@@ -9,14 +9,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// The last error of each part of a node's networks. Each is logged once. Thread-safe.
-final class NetworkErrors {
+public final class NetworkErrors {
 
   private static final Logger LOG = LoggerFactory.getLogger(NetworkErrors.class);
 
   private final Map<String, String> byPart = new ConcurrentSkipListMap<>();
 
   /// Runs a step and notes its outcome; false if it failed.
-  boolean attempt(String part, IoRunnable step) {
+  public boolean attempt(String part, IoRunnable step) {
     try {
       step.run();
       byPart.remove(part);
@@ -32,11 +32,11 @@ final class NetworkErrors {
   }
 
   /// Clears the problems of all parts whose names have this prefix.
-  void forget(String prefix) {
+  public void forget(String prefix) {
     byPart.keySet().removeIf(part -> part.startsWith(prefix));
   }
 
-  Map<String, String> all() {
+  public Map<String, String> all() {
     return new TreeMap<>(byPart);
   }
 }

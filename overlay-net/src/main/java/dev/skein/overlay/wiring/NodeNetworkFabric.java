@@ -265,10 +265,8 @@ public final class NodeNetworkFabric {
       var chains = HostNftRules.of(node, table.get(), records);
       if (check) {
         ports.repair();
-        rules.repair(chains);
-      } else {
-        rules.apply(chains);
       }
+      rules.apply(chains, check);
     }
   }
 

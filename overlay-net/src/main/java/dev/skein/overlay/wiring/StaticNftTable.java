@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /// An nftables table that rarely changes, in the words of `nft`. Each change is one transaction
 /// that rewrites only the chains that differ. Not thread-safe.
-final class StaticNftTable {
+public final class StaticNftTable {
 
   private static final Pattern CHAIN = Pattern.compile("(?m)^\\s*chain ([\\w.-]+) \\{");
 
@@ -22,12 +22,23 @@ final class StaticNftTable {
   /// The kernel's listing of the applied table; null until the first check after a change.
   private @Nullable String listed;
 
+  /// A base chain.
+  ///
   /// @param hook such as `nat hook output priority -100`
-  record Chain(String hook, List<String> rules) {}
+  public record Chain(String hook, List<String> rules) {}
 
-  StaticNftTable(Namespace namespace, String name) {
+  public StaticNftTable(Namespace namespace, String name) {
     this.namespace = namespace;
     table = "inet " + name;
+  }
+
+  /// Makes the table hold these chains; with `check`, by [#repair].
+  public void apply(Map<String, Chain> chains, boolean check) throws IOException {
+    if (check) {
+      repair(chains);
+    } else {
+      apply(chains);
+    }
   }
 
   /// Makes the table hold these chains, by name.
@@ -92,7 +103,7 @@ final class StaticNftTable {
     applied = all;
   }
 
-  void delete() throws IOException {
+  public void delete() throws IOException {
     applied = Map.of();
     namespace.nft("add table %1$s\ndelete table %1$s".formatted(table));
   }

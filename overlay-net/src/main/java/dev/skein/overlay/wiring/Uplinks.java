@@ -16,10 +16,10 @@ import java.util.stream.Stream;
 /// once, so nodes that share a namespace never use the same address.
 public final class Uplinks {
 
-  static final String PREFIX = "skt";
+  public static final String PREFIX = "skt";
 
   /// Link-local, so it collides with no routed network, and away from the clouds' services.
-  static final String RANGE = "169.254.64.0/18";
+  public static final String RANGE = "169.254.64.0/18";
 
   /// The link group of tasks on the network `bridge`, which reach each other.
   static final int BRIDGED = 0x534b01;
@@ -31,6 +31,7 @@ public final class Uplinks {
 
   /// The address at which every task reaches its node.
   public static final String GATEWAY = address(1);
+
   private static final int FIRST = 2;
   private static final int COUNT = (1 << 14) - FIRST;
 

@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
-import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -19,8 +18,6 @@ import org.jspecify.annotations.Nullable;
 ///
 /// [#publicKey] is thread-safe; the rest belongs to [NodeNetworkFabric].
 final class WireGuard {
-
-  private static final int KEY_BYTES = 32;
 
   /// A prime, so that every byte of an address counts.
   private static final int LOOPBACK_PORTS = 4093;
@@ -77,16 +74,12 @@ final class WireGuard {
   /// Offers a new key to the managers. The first is that of an earlier daemon's link, if any.
   void renew() throws IOException {
     var inherits = privateKey.isEmpty() && namespace.exists() && namespace.links().contains(link());
-    var key = inherits ? namespace.run("wg", "show", link(), "private-key").strip() : "";
-    if (!key.endsWith("=")) {
-      key = node.host().run("wg", "genkey").strip();
-    }
-    publicKey =
-        ByteString.copyFrom(
-            Base64.getDecoder().decode(node.host().feed(key, "wg", "pubkey").strip()));
-    nextPrivateKey = key;
+    var inherited = inherits ? namespace.run("wg", "show", link(), "private-key").strip() : "";
+    var key = WireGuardKey.of(node.host(), inherited);
+    publicKey = key.publicKey();
+    nextPrivateKey = key.privateKey();
     if (privateKey.isEmpty()) {
-      privateKey = key;
+      privateKey = nextPrivateKey;
     }
   }
 
@@ -140,13 +133,13 @@ final class WireGuard {
     for (var peer : table.peers().values()) {
       var address = NumericAddress.parse(peer.getAddr()).orElse(null);
       if (address != null
-          && peer.getWireguardKey().size() == KEY_BYTES
+          && peer.getWireguardKey().size() == WireGuardKey.BYTES
           && !peer.getNodeId().equals(node.nodeId())) {
         var host = address.getHostAddress();
         text.append(
             "[Peer]\nPublicKey=%s\nAllowedIPs=%s\nEndpoint=%s:%d\n"
                 .formatted(
-                    Base64.getEncoder().encodeToString(peer.getWireguardKey().toByteArray()),
+                    WireGuardKey.text(peer.getWireguardKey()),
                     inside(address),
                     address instanceof Inet4Address ? host : "[" + host + "]",
                     port(table, address)));

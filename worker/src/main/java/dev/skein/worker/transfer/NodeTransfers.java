@@ -71,7 +71,14 @@ public final class NodeTransfers implements AutoCloseable {
   private volatile VolumeSource volumes =
       (_, _, link) -> link.end("it has no order to send volumes");
   private volatile VolumeSource machines = volumes;
+  private volatile PortUse listening = _ -> {};
+  private volatile PortUse dialling = _ -> {};
   private volatile boolean closed;
+
+  /// Prepares the network for transfers on a port. May block.
+  public interface PortUse {
+    void begin(int port) throws IOException;
+  }
 
   /// Touches neither the disk nor the network.
   ///
@@ -83,6 +90,12 @@ public final class NodeTransfers implements AutoCloseable {
     tags = directory.resolve(TAGS);
     cache = new LayerCache(directory.resolve(CACHE), config.nanoTime());
     holdings = new ImageReplicator(this, store, leader, config.wallClock());
+  }
+
+  /// Sets what happens when this node has opened its port, and before it calls another node's.
+  public void onPorts(PortUse own, PortUse other) {
+    listening = own;
+    dialling = other;
   }
 
   public ImageReplicator holdings() {
@@ -101,8 +114,7 @@ public final class NodeTransfers implements AutoCloseable {
   /// What the leader says of an image. Without an answer, the image is one for the registry alone.
   ///
   /// @throws IOException if there is no answer for a tag that was the cluster's: a registry may
-  ///     have
-  ///     a stranger's image under that name
+  ///   have a stranger's image under that name
   public Location locate(ImageName name) throws IOException {
     var known = tags.resolve(Sha256.hex(name.withDigest("").toString().getBytes(UTF_8)));
     var isPinned = !name.digest().isEmpty();
@@ -177,7 +189,7 @@ public final class NodeTransfers implements AutoCloseable {
   }
 
   PeerConnections peers() {
-    return new PeerConnections(config.tls(), received);
+    return new PeerConnections(config.tls(), received, dialling);
   }
 
   /// A monotonic clock in nanoseconds.
@@ -233,6 +245,7 @@ public final class NodeTransfers implements AutoCloseable {
       server = new BlobServer(config, Receiver::new, sent);
       LOG.info("other nodes get images from port {}", port());
     }
+    listening.begin(port());
     return port();
   }
 

@@ -53,10 +53,12 @@ final class PeerConnections implements AutoCloseable {
   /// The nodes that have sent bytes of a blob, by the blob's digest.
   private final Map<String, Set<Peer>> senders = new ConcurrentHashMap<>();
 
+  private final NodeTransfers.PortUse dialling;
   private volatile boolean closed;
 
   /// @param received counts the bytes of blobs
-  PeerConnections(PeerTls tls, LongAdder received) {
+  PeerConnections(PeerTls tls, LongAdder received, NodeTransfers.PortUse dialling) {
+    this.dialling = dialling;
     this.tls = tls;
     this.received = received;
   }
@@ -241,6 +243,7 @@ final class PeerConnections implements AutoCloseable {
       throw new InterruptedIOException("the transfer was stopped");
     }
     try {
+      dialling.begin(peer.getPort());
       socket.connect(
           new InetSocketAddress(InetAddress.ofLiteral(peer.getAddr()), peer.getPort()),
           (int) CONNECT_LIMIT.toMillis());

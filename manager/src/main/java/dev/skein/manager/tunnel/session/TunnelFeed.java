@@ -9,6 +9,7 @@ import dev.skein.model.NodeStates;
 import dev.skein.model.Tunnels;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.TunnelPeer;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelUpdate;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /// Sends each node the tunnel's settings and peers: all of them when its session begins, and then
 /// the changes of each commit.
@@ -102,6 +104,9 @@ public final class TunnelFeed implements NodeFeed {
               .setNextKey(node.getDescription().getTunnel().getNextKey())
               .setManager(node.hasManagerStatus())
               .setDown(NodeStates.isDown(node));
+      node.getDescription().getTunnel().getUnreachedNodeIdsList().stream()
+          .filter(id -> Stream.ofNullable(state.nodes().get(id)).anyMatch(Node::hasManagerStatus))
+          .forEach(peer::addUnreachedManagerIds);
       PeerAddressConflicts.addresses(node).stream()
           .filter(address -> node.equals(owners.get(address)))
           .forEach(address -> peer.addAddrs(address.getHostAddress()));

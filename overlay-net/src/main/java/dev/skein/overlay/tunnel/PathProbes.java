@@ -1,0 +1,95 @@
+package dev.skein.overlay.tunnel;
+
+import dev.skein.host.net.Namespace;
+import java.io.Closeable;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.DatagramChannel;
+import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
+
+/// Datagrams between daemons inside the tunnel. A probe comes back with its own size, and so tests
+/// both directions without ICMP. Thread-safe.
+final class PathProbes implements Closeable {
+
+  /// Above the ephemeral ports.
+  static final int PORT = 61_053;
+
+  private static final byte PROBE = 1;
+  private static final byte ANSWER = 2;
+  private static final byte NEW_KEY = 3;
+
+  private final DatagramChannel channel;
+  private final Thread receiver;
+  private final ObjIntConsumer<InetAddress> answered;
+  private final Consumer<InetAddress> switching;
+
+  /// @param answered gets the size of each answer's IP packet
+  /// @param switching gets each peer that is changing to its next key
+  PathProbes(Namespace host, ObjIntConsumer<InetAddress> answered, Consumer<InetAddress> switching)
+      throws IOException {
+    this.answered = answered;
+    this.switching = switching;
+    channel = host.call(DatagramChannel::open);
+    try {
+      channel.bind(new InetSocketAddress(PORT));
+    } catch (IOException e) {
+      channel.close();
+      throw new IOException("cannot listen on UDP port " + PORT + ": " + e.getMessage(), e);
+    }
+    receiver = Thread.ofVirtual().name("tunnel-probes").start(this::receive);
+  }
+
+  /// @param bytes the size of the IP packet
+  void probe(InetAddress peer, int bytes) {
+    send(peer, PROBE, bytes - headerBytes(peer));
+  }
+
+  void announceNewKey(InetAddress peer) {
+    send(peer, NEW_KEY, 1);
+  }
+
+  private void send(InetAddress peer, byte kind, int bytes) {
+    try {
+      channel.send(ByteBuffer.allocate(bytes).put(0, kind), new InetSocketAddress(peer, PORT));
+    } catch (IOException e) {
+      // The link is gone or lacks the peer, so the probe stays unanswered.
+    }
+  }
+
+  private void receive() {
+    var datagram = ByteBuffer.allocate(TunnelLink.MTU);
+    while (channel.isOpen()) {
+      try {
+        var peer = ((InetSocketAddress) channel.receive(datagram.clear())).getAddress();
+        switch (datagram.position() == 0 ? 0 : datagram.get(0)) {
+          case PROBE -> send(peer, ANSWER, datagram.position());
+          case ANSWER -> answered.accept(peer, datagram.position() + headerBytes(peer));
+          case NEW_KEY -> switching.accept(peer);
+          default -> {}
+        }
+      } catch (IOException e) {
+        // The channel is closed, or one datagram is lost.
+      }
+    }
+  }
+
+  /// The size of the IP and UDP headers.
+  static int headerBytes(InetAddress address) {
+    return address instanceof Inet4Address ? 28 : 48;
+  }
+
+  @Override
+  public void close() throws IOException {
+    channel.close();
+    try {
+      // The port is free only when the receiver has left its call.
+      receiver.join();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

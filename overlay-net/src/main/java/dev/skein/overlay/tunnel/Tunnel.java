@@ -1,0 +1,367 @@
+package dev.skein.overlay.tunnel;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.skein.host.net.Firewall;
+import dev.skein.host.net.IpForwarding;
+import dev.skein.model.DurableFile;
+import dev.skein.model.Tunnels;
+import dev.skein.overlay.HostTaskNetwork;
+import dev.skein.overlay.NodeNetworks;
+import dev.skein.overlay.wiring.NetworkErrors;
+import dev.skein.overlay.wiring.StaticNftTable;
+import dev.skein.overlay.wiring.Underlay;
+import dev.skein.proto.v1.NodeTunnel;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.TunnelUpdate;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// A node's end of the tunnel. Its thread, which starts with the first use, makes the kernel follow
+/// the leader's table and repairs it. Closing it leaves the tunnel working, and the next daemon
+/// takes it over. Thread-safe; methods don't block unless they say so.
+public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
+
+  /// How long probes have for their answers.
+  static final Duration TICK = Duration.ofSeconds(1);
+
+  /// How often the link is read while a peer changes its key; its packets are lost until then.
+  private static final Duration HURRY = Duration.ofMillis(20);
+
+  private static final String RULES = "tunnel's rules";
+  private static final String ROUTES = "tunnel's routes";
+
+  /// The managers' RPC ports, which stay beside the tunnel. Raft has the next port.
+  ///
+  /// @param own 0 on a worker
+  /// @param all not empty
+  public record RpcPorts(int own, Set<Integer> all) {}
+
+  private final Underlay node;
+  private final Path file;
+  private final String program;
+  private final Supplier<RpcPorts> rpc;
+  private final Consumer<Boolean> inUse;
+  private final LongSupplier nanoTime;
+  private final List<InetAddress> own;
+  private final TunnelLink link;
+  private final TunnelRoutes routes;
+  private final StaticNftTable rules;
+  private final StaticNftTable taskRules;
+  private final NetworkErrors errors = new NetworkErrors();
+  private final Semaphore work = new Semaphore(0);
+  private final AtomicBoolean started = new AtomicBoolean();
+  private final Set<Integer> dialled = ConcurrentHashMap.newKeySet();
+  private volatile TunnelTable table = TunnelTable.OFF;
+  private volatile Set<Integer> carried = Set.of();
+  private volatile Set<Integer> targets = Set.of();
+  private volatile int transferPort;
+
+  /// Null until the worker has adopted its tasks; the earlier daemon's rules stay until then.
+  private volatile @Nullable List<PortConfig> assigned;
+
+  private volatile @Nullable NodeTunnel report;
+  private volatile Runnable listener = () -> {};
+  private volatile long hurryUntil;
+  private volatile boolean closed;
+
+  // Guarded by this.
+  private TunnelTable stored = TunnelTable.OFF;
+  private TunnelKeys keys = new TunnelKeys();
+  private @Nullable PeerPaths paths;
+  private boolean borrows;
+  private long repairAt;
+  private long idleNanos;
+
+  /// Touches neither the disk nor the kernel.
+  ///
+  /// @param file keeps the last table, which has no secrets
+  /// @param program implements WireGuard in user space; empty to choose one
+  /// @param inUse is told whether the cluster has a tunnel, before the node acts on that
+  public Tunnel(
+      Underlay node,
+      Path file,
+      String program,
+      Supplier<RpcPorts> rpc,
+      Consumer<Boolean> inUse,
+      LongSupplier nanoTime) {
+    this.node = node;
+    this.file = file;
+    this.program = program;
+    this.rpc = rpc;
+    this.inUse = inUse;
+    this.nanoTime = nanoTime;
+    own = Stream.of(node.address(), node.dataAddress()).distinct().toList();
+    link = TunnelLink.of(node.host(), node.nodeId());
+    routes = new TunnelRoutes(node.host());
+    rules = new StaticNftTable(node.host(), "skein_" + link.name());
+    taskRules = new StaticNftTable(node.host(), "skein_" + link.name() + "_tasks");
+    hurryUntil = nanoTime.getAsLong();
+  }
+
+  /// Puts the last table into effect, unless that is done. Blocks.
+  public synchronized void restore() throws IOException {
+    if (!started.get() && Files.exists(file)) {
+      try {
+        update(TunnelUpdate.parseFrom(Files.readAllBytes(file)));
+      } catch (InvalidProtocolBufferException e) {
+        throw new IOException(file + " is damaged: delete it, and the managers send it again", e);
+      }
+      converge();
+    }
+  }
+
+  /// Takes the leader's changes. One thread at a time calls it.
+  public void update(TunnelUpdate update) {
+    table = table.with(update);
+    inUse.accept(!table.isOff());
+    if (!table.isOff() && !started.getAndSet(true)) {
+      Thread.ofPlatform().name("tunnel").daemon().start(this::keep);
+    }
+    wake();
+  }
+
+  /// Sets the listener for changes of the [#report]. It must not block.
+  public void onChange(Runnable newListener) {
+    listener = newListener;
+  }
+
+  /// For the node's description; empty while there is no tunnel.
+  public Optional<NodeTunnel> report() {
+    return Optional.ofNullable(report);
+  }
+
+  /// Sets the ports at which the nodes' proxies reach replicas.
+  ///
+  /// @param inside the ports that this node's replicas have in their own namespaces
+  public void carry(Set<Integer> ports, Set<Integer> inside) {
+    carried = Set.copyOf(ports);
+    targets = Set.copyOf(inside);
+  }
+
+  /// Leads transfers to another node's port through the tunnel. Blocks.
+  public void dial(int port) throws IOException {
+    dialled.add(port);
+    settle();
+  }
+
+  /// Closes this node's port for transfers to all but the tunnel. Blocks.
+  public void listen(int port) throws IOException {
+    transferPort = port;
+    settle();
+  }
+
+  @Override
+  public void assigned(List<PortConfig> ports) {
+    assigned = ports;
+    wake();
+  }
+
+  @Override
+  public void settle() throws IOException {
+    if (table.isOn()) {
+      synchronized (this) {
+        if (table.equals(stored)) {
+          seal(stored, false);
+        } else {
+          converge();
+        }
+        var failed = errors.all();
+        if (failed.containsKey(RULES) || failed.containsKey(ROUTES)) {
+          throw new IOException("this node can't encrypt its traffic: " + error());
+        }
+      }
+    }
+  }
+
+  private void wake() {
+    if (started.get()) {
+      work.release();
+    }
+  }
+
+  private void keep() {
+    try {
+      while (!closed) {
+        var _ = work.tryAcquire(converge(), TimeUnit.NANOSECONDS);
+        work.drainPermits();
+      }
+    } catch (InterruptedException e) {
+      // An interrupt only ever ends this thread.
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /// Returns the nanoseconds until there is more to do.
+  private synchronized long converge() {
+    var wanted = table;
+    var now = nanoTime.getAsLong();
+    if (closed || (wanted.isOff() && errors.attempt("tunnel's removal", this::turnOff))) {
+      return Long.MAX_VALUE;
+    }
+    var next =
+        report == null
+            ? NodeTunnel.newBuilder()
+            : NodeTunnel.newBuilder().setPhase(report.getPhase());
+    var repair = paths == null || now - repairAt >= 0;
+    if (repair) {
+      repairAt = now + NodeNetworks.REPAIR_PERIOD.toNanos();
+    }
+    idleNanos = repairAt - now;
+    if (!wanted.isOff()) {
+      errors.attempt("tunnel's file", () -> store(wanted));
+      var sealed = seal(wanted, repair);
+      if (errors.attempt("tunnel's link", () -> connect(wanted, repair, now)) && sealed) {
+        next.setPhase(wanted.phase());
+      }
+      if (repair) {
+        errors.attempt("tunnel's firewall", () -> openFirewall(wanted));
+      }
+    }
+    keys.describe(next);
+    Optional.ofNullable(paths).ifPresent(all -> all.describe(next, wanted, now));
+    publish(next.setError(error()).build());
+    return now - hurryUntil < 0 ? HURRY.toNanos() : idleNanos;
+  }
+
+  private String error() {
+    return errors.all().values().stream().findFirst().orElse("");
+  }
+
+  private void publish(@Nullable NodeTunnel next) {
+    if (!report().equals(Optional.ofNullable(next))) {
+      report = next;
+      listener.run();
+    }
+  }
+
+  private void store(TunnelTable wanted) throws IOException {
+    if (!wanted.equals(stored)) {
+      DurableFile.write(file, wanted.whole().toByteArray());
+      stored = wanted;
+    }
+  }
+
+  /// Keeps Skein's traffic from all ways but the link, whether the link exists or not.
+  private boolean seal(TunnelTable wanted, boolean repair) {
+    var peers =
+        wanted.peersOf(node.nodeId()).stream()
+            .flatMap(peer -> TunnelTable.addresses(peer).stream())
+            .toList();
+    var ports = new HashSet<>(carried);
+    ports.addAll(dialled);
+    var traffic =
+        new TunnelTraffic(wanted, link.name(), own, peers, rpc.get(), transferPort, ports, targets);
+    var chains = traffic.chains(report().map(NodeTunnel::getMtu).orElse(0));
+    var tasks = wanted.isOn() ? assigned : List.<PortConfig>of();
+    if (repair) {
+      routes.forget();
+    }
+    var routed = errors.attempt(ROUTES, () -> routes.seal(traffic, nanoTime.getAsLong()));
+    return errors.attempt(
+            RULES,
+            () -> {
+              rules.apply(chains, repair);
+              if (tasks != null) {
+                taskRules.apply(TunnelTraffic.taskChains(link.name(), tasks), repair);
+              }
+            })
+        && routed;
+  }
+
+  private void connect(TunnelTable wanted, boolean repair, long now) throws IOException {
+    if (repair || !node.host().links().contains(link.name())) {
+      routes.forget();
+      borrows = link.raise(program, own);
+    }
+    var all = paths == null ? new PeerPaths(node.host(), node.nodeId(), own, this::hurry) : paths;
+    paths = all;
+    var state = link.read();
+    var announced = wanted.node(node.nodeId()).getNextKey();
+    var key = keys.step(node.host(), state.privateKey(), announced, now);
+    var switching = !state.privateKey().isEmpty() && !key.equals(state.privateKey());
+    if (switching) {
+      all.announceNewKey();
+    }
+    link.listen(state, key, wanted.port());
+    link.connect(state, all.step(wanted, state.sessions(), borrows, now));
+    routes.lead(link.name(), own, all.mtus());
+    if (switching) {
+      all.announceNewKey();
+    }
+    var due = keys.isRotating() ? Math.min(0, all.probe(now)) : all.probe(now);
+    idleNanos = Math.min(idleNanos, Math.max(due, TICK.toNanos()));
+  }
+
+  private void hurry() {
+    hurryUntil = nanoTime.getAsLong() + TICK.toNanos();
+    wake();
+  }
+
+  private void openFirewall(TunnelTable wanted) throws IOException {
+    Firewall.openAll(node.host(), Tunnels.LINK_PREFIX);
+    if (wanted.node(node.nodeId()).getManager()) {
+      IpForwarding.repair(node.host());
+    }
+  }
+
+  private void turnOff() throws IOException {
+    stopProbes();
+    if (report != null || Files.exists(file)) {
+      remove();
+    }
+    stored = TunnelTable.OFF;
+    keys = new TunnelKeys();
+    errors.forget("");
+    publish(null);
+  }
+
+  /// The file goes last, so the next daemon finds what a crash has left.
+  private void remove() throws IOException {
+    taskRules.delete();
+    rules.delete();
+    routes.remove();
+    link.remove();
+    Firewall.closeAll(node.host(), Tunnels.LINK_PREFIX);
+    IpForwarding.release(node.host());
+    Files.deleteIfExists(file);
+  }
+
+  /// Removes the tunnel of a node whose member has stopped, if it has one. Blocks.
+  public static void purge(String nodeId, Path file) throws IOException {
+    if (Files.exists(file)) {
+      var none = new RpcPorts(0, Set.of());
+      new Tunnel(Underlay.of(nodeId), file, "", () -> none, _ -> {}, () -> 0).remove();
+    }
+  }
+
+  private void stopProbes() throws IOException {
+    if (paths != null) {
+      paths.close();
+      paths = null;
+    }
+  }
+
+  /// Blocks until a change that is under way is done.
+  @Override
+  public synchronized void close() {
+    closed = true;
+    errors.attempt("tunnel's probes", this::stopProbes);
+    wake();
+  }
+}

@@ -1,0 +1,155 @@
+package dev.skein.overlay.tunnel;
+
+import dev.skein.host.net.Namespace;
+import dev.skein.model.Tunnels;
+import dev.skein.overlay.wiring.IpArguments;
+import dev.skein.overlay.wiring.KernelSupport;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// The tunnel's WireGuard link in the host's namespace. The link itself is the only record of its
+/// settings.
+///
+/// @param name differs between nodes, because `wireguard-go` names a socket in `/run` after it
+record TunnelLink(Namespace host, String name) {
+
+  /// Each peer's route has the MTU that counts.
+  static final int MTU = 1500;
+
+  /// Never used, but the reverse path filter drops everything on a link without an address.
+  private static final String ADDRESS = "169.254.63.2/32";
+
+  private static final String NONE = "(none)";
+
+  /// What the link should hold for one key.
+  ///
+  /// @param endpoint `host:port`, for as long as WireGuard has learned none; may be empty
+  /// @param keepalive in seconds; 0 for none
+  record Peer(Set<InetAddress> addresses, String endpoint, int keepalive) {}
+
+  /// What the link holds for one key.
+  ///
+  /// @param greeted whether a handshake has succeeded since the key was added
+  /// @param received in bytes
+  record Session(Peer peer, boolean greeted, long received) {}
+
+  /// @param privateKey empty if the link has none
+  /// @param sessions by public key
+  record State(String privateKey, int port, Map<String, Session> sessions) {
+    @Override
+    public String toString() {
+      return sessions.toString();
+    }
+  }
+
+  static TunnelLink of(Namespace host, String nodeId) {
+    return new TunnelLink(host, Tunnels.LINK_PREFIX + IpArguments.digest(nodeId));
+  }
+
+  /// Makes or completes the link. It takes those of the node's addresses that no other link has.
+  ///
+  /// @param program see [KernelSupport#of]
+  /// @return whether it has taken any
+  boolean raise(String program, List<InetAddress> own) throws IOException {
+    if (!host.links().contains(name)) {
+      var chosen = KernelSupport.wireGuardProgram(program);
+      if (chosen.isEmpty()) {
+        host.ip(List.of("link add %s type wireguard".formatted(name)));
+      } else {
+        host.run(chosen, name);
+      }
+    }
+    // The higher of this setting and the host's counts, and the strict one (1) would drop answers.
+    host.sysctl("net.ipv4.conf." + name + ".rp_filter", "2");
+    host.sysctl("net.ipv6.conf." + name + ".addr_gen_mode", "1");
+    var commands = new ArrayList<String>();
+    commands.add("link set %s mtu %d up".formatted(name, MTU));
+    commands.add("address replace %s dev %s scope host".formatted(ADDRESS, name));
+    var borrows = false;
+    for (var address : own) {
+      var owners = owners(address);
+      var words =
+          "%s/%d dev %s".formatted(address.getHostAddress(), address.getAddress().length * 8, name);
+      if (owners.isEmpty()) {
+        commands.add("address add " + words);
+      } else if (owners.size() > 1 && owners.contains(name)) {
+        commands.add("address delete " + words);
+      }
+      borrows |= owners.stream().allMatch(name::equals);
+    }
+    host.ip(commands);
+    return borrows;
+  }
+
+  private List<String> owners(InetAddress address) throws IOException {
+    var listing = host.run("ip", "-oneline", "address", "show", "to", address.getHostAddress());
+    return listing.lines().map(line -> line.split("\\s+", 3)[1]).toList();
+  }
+
+  State read() throws IOException {
+    var rows = host.run("wg", "show", name, "dump").lines().map(line -> line.split("\t")).toList();
+    var sessions = new HashMap<String, Session>();
+    for (var row : rows.subList(1, rows.size())) {
+      var addresses = Stream.of(row[3].split(",")).filter(text -> !text.equals(NONE));
+      var peer =
+          new Peer(
+              addresses.map(IpArguments::address).collect(Collectors.toSet()),
+              row[2].replace(NONE, ""),
+              row[7].equals("off") ? 0 : Integer.parseInt(row[7]));
+      sessions.put(row[0], new Session(peer, !row[4].equals("0"), Long.parseLong(row[5])));
+    }
+    var own = rows.getFirst();
+    return new State(own[0].replace(NONE, ""), Integer.parseInt(own[2]), sessions);
+  }
+
+  void listen(State state, String privateKey, int port) throws IOException {
+    if (!state.privateKey.equals(privateKey)) {
+      host.feed(privateKey, "wg", "set", name, "private-key", "/dev/stdin");
+    }
+    if (state.port != port) {
+      try {
+        host.run("wg", "set", name, "fwmark", "" + TunnelTraffic.BESIDE, "listen-port", "" + port);
+      } catch (IOException e) {
+        throw new IOException("cannot listen on UDP port " + port + ": " + e.getMessage(), e);
+      }
+    }
+  }
+
+  /// Changes only the peers that differ, so all others keep their sessions.
+  void connect(State state, Map<String, Peer> wanted) throws IOException {
+    var words = new ArrayList<String>();
+    wanted.forEach(
+        (key, peer) -> {
+          var session = state.sessions.get(key);
+          if (session == null || !session.peer.equals(peer)) {
+            var addresses = peer.addresses.stream().map(InetAddress::getHostAddress).toList();
+            words.addAll(List.of("peer", key, "allowed-ips", String.join(",", addresses)));
+            words.addAll(List.of("persistent-keepalive", "" + peer.keepalive));
+            if (!peer.endpoint.isEmpty() && (session == null || !session.greeted)) {
+              words.addAll(List.of("endpoint", peer.endpoint));
+            }
+          }
+        });
+    state.sessions.keySet().stream()
+        .filter(key -> !wanted.containsKey(key))
+        .forEach(key -> words.addAll(List.of("peer", key, "remove")));
+    if (!words.isEmpty()) {
+      words.addAll(0, List.of("wg", "set", name));
+      host.run(words.toArray(String[]::new));
+    }
+  }
+
+  /// `wireguard-go` ends with its link.
+  void remove() throws IOException {
+    if (host.links().contains(name)) {
+      host.ip(List.of("link delete " + name));
+    }
+  }
+}

@@ -1,0 +1,188 @@
+package dev.skein.overlay.tunnel;
+
+import static dev.skein.overlay.tunnel.TunnelTraffic.INSIDE;
+import static dev.skein.overlay.tunnel.TunnelTraffic.PROBING;
+
+import dev.skein.host.net.Namespace;
+import dev.skein.overlay.wiring.IpArguments;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/// The tunnel's routing rules and routes. Behind each peer's route lies an `unreachable` one, which
+/// outlives the link. Not thread-safe.
+final class TunnelRoutes {
+
+  /// How long TCP retransmits. Rules and `unreachable` routes stay that long after their peer or
+  /// port has gone, and so also bridge a daemon's start, when it does not know all ports yet.
+  static final Duration LINGER = Duration.ofMinutes(16);
+
+  /// Tells our rules and routes from those of other programs.
+  private static final String OURS = " protocol 83";
+
+  private static final Pattern RULE =
+      Pattern.compile("(?m)^(\\d+):(?:.*? ((?:[sd]port|fwmark) \\S+))?.* proto 83\\b");
+  private static final Pattern UNREACHABLE = Pattern.compile("(?m)^unreachable (\\S+)");
+  private static final Pattern ROUTE = Pattern.compile("(?m)^(\\S+) dev .* mtu lock (\\d+)");
+
+  /// @param key a selector that no other rule of the priority has, as `ip` lists it
+  record Rule(int priority, String key, String rest) {}
+
+  private final Namespace host;
+  private final Map<String, Long> unwantedSince = new HashMap<>();
+  private List<?> sealed = List.of();
+  private Map<InetAddress, Integer> routed = Map.of();
+
+  TunnelRoutes(Namespace host) {
+    this.host = host;
+  }
+
+  /// Makes the next steps look at the kernel.
+  void forget() {
+    sealed = List.of();
+    routed = Map.of();
+  }
+
+  /// Keeps the traffic from all other ways. Needs no link.
+  void seal(TunnelTraffic traffic, long nowNanos) throws IOException {
+    var wanted = List.of(traffic.rules(true), traffic.own(), traffic.peers());
+    if (wanted.equals(sealed)) {
+      return;
+    }
+    sealed = List.of();
+    var routes = new LinkedHashMap<String, String>();
+    traffic.peers().forEach(peer -> routes.put(unreachable(peer), ""));
+    var found =
+        UNREACHABLE
+            .matcher(listRoutes())
+            .results()
+            .map(match -> unreachable(IpArguments.address(match.group(1))));
+    change("route", "-4", routes, new HashSet<>(found.toList()), nowNanos);
+    var families = new HashSet<Boolean>();
+    traffic.own().forEach(address -> families.add(address instanceof Inet4Address));
+    traffic.peers().forEach(address -> families.add(address instanceof Inet4Address));
+    for (var ipv4 : families) {
+      var rules = new LinkedHashMap<String, String>();
+      for (var rule : traffic.rules(ipv4)) {
+        rules.put("pref " + rule.priority + " " + rule.key, rule.rest);
+      }
+      var family = ipv4 ? "-4" : "-6";
+      change("rule", family, rules, listRules(family), nowNanos);
+    }
+    sealed = wanted;
+  }
+
+  /// @param wanted the words that name each object, and the further words that make it
+  private void change(
+      String kind, String family, Map<String, String> wanted, Set<String> found, long nowNanos)
+      throws IOException {
+    var script = new StringBuilder();
+    wanted.forEach(
+        (name, rest) -> {
+          unwantedSince.remove(family + name);
+          if (!found.remove(name)) {
+            script.append("%s add %s %s%s\n".formatted(kind, name, rest, OURS));
+          }
+        });
+    for (var name : found) {
+      if (nowNanos - unwantedSince.computeIfAbsent(family + name, _ -> nowNanos)
+          >= LINGER.toNanos()) {
+        unwantedSince.remove(family + name);
+        script.append("%s delete %s%s\n".formatted(kind, name, OURS));
+      }
+    }
+    if (!script.isEmpty() && kind.equals("rule")) {
+      host.feed(script.toString(), "ip", family, "-batch", "-");
+    } else {
+      host.ip(script.toString().lines().toList());
+    }
+  }
+
+  /// Leads each peer's address into the link.
+  ///
+  /// @param mtus by address; a negative one is a guess, which changes no route that exists
+  void lead(String link, List<InetAddress> own, Map<InetAddress, Integer> mtus) throws IOException {
+    if (mtus.equals(routed)) {
+      return;
+    }
+    routed = Map.of();
+    var listing = listRoutes();
+    var found = new HashMap<InetAddress, Integer>();
+    for (var match : ROUTE.matcher(listing).results().toList()) {
+      found.put(IpArguments.address(match.group(1)), Integer.valueOf(match.group(2)));
+    }
+    var commands = new ArrayList<String>();
+    var route = "route replace %s dev " + link + " src %s table %d metric 1" + OURS;
+    for (var from : listing.contains("default dev") ? List.<InetAddress>of() : own.reversed()) {
+      var all = from instanceof Inet4Address ? "0.0.0.0/0" : "::/0";
+      commands.add(route.formatted(all, from.getHostAddress(), PROBING));
+    }
+    mtus.forEach(
+        (to, mtu) -> {
+          var present = found.remove(to);
+          var from = source(own, to);
+          if (from.isPresent() && (present == null || (mtu > 0 && !mtu.equals(present)))) {
+            var words = route.formatted(to.getHostAddress(), from.get().getHostAddress(), INSIDE);
+            // Without the lock, the kernel would apply the MTU to WireGuard's own route too.
+            commands.add(words + " mtu lock " + Math.abs(mtu));
+          }
+        });
+    for (var to : found.keySet()) {
+      commands.add("route delete %s dev %s table %d".formatted(to.getHostAddress(), link, INSIDE));
+    }
+    host.ip(commands);
+    routed = mtus;
+  }
+
+  /// The address from which this node sends to another; empty if it has none of that family.
+  static Optional<InetAddress> source(List<InetAddress> own, InetAddress to) {
+    return own.stream().filter(from -> from.getClass() == to.getClass()).findFirst();
+  }
+
+  /// Removes the rules and the routes that don't go with the link.
+  void remove() throws IOException {
+    forget();
+    for (var family : List.of("-4", "-6")) {
+      // A kernel without IPv6 lists no such rules.
+      if (host.run("ip", "-json", family, "address", "show", "lo").contains("inet")) {
+        var past = LINGER.toNanos();
+        var rules = listRules(family);
+        rules.forEach(name -> unwantedSince.put(family + name, 0L));
+        change("rule", family, Map.of(), rules, past);
+      }
+    }
+    host.ip(
+        UNREACHABLE
+            .matcher(listRoutes())
+            .results()
+            .map(match -> "route delete " + unreachable(IpArguments.address(match.group(1))))
+            .toList());
+    unwantedSince.clear();
+  }
+
+  private static String unreachable(InetAddress address) {
+    return "unreachable %s table %d metric 2".formatted(address.getHostAddress(), INSIDE);
+  }
+
+  private String listRoutes() throws IOException {
+    return host.ip(List.of("route show table all" + OURS));
+  }
+
+  private Set<String> listRules(String family) throws IOException {
+    var names = new HashSet<String>();
+    for (var match : RULE.matcher(host.run("ip", "-N", family, "rule")).results().toList()) {
+      names.add("pref " + match.group(1) + " " + (match.group(2) == null ? "" : match.group(2)));
+    }
+    return names;
+  }
+}

@@ -1,0 +1,336 @@
+package dev.skein.overlay;
+
+import static dev.skein.overlay.Hosts.await;
+import static dev.skein.overlay.Hosts.get;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.host.net.Namespace;
+import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.overlay.TunnelEnds.End;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.TunnelPhase;
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.channels.DatagramChannel;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+@Tag("root")
+class TunnelAsRootTest {
+  private static final String MARKER = "PLAINTXT";
+
+  @RegisterExtension final Hosts hosts = new Hosts();
+  private TunnelEnds ends;
+
+  @BeforeEach
+  void ends() {
+    ends = new TunnelEnds(hosts);
+  }
+
+  @Test
+  void runningTasksMoveIntoTheTunnelAndNothingLeaksWhenItBreaks() throws IOException {
+    hosts.network("net", "10.0.1.0/24");
+    var one = hosts.host();
+    var two = hosts.host();
+    two.own().sysctl("net.ipv4.conf.all.rp_filter", "1");
+    var client = one.task("a.1", "net", "10.0.1.2/24");
+    var attached =
+        two.attach(
+            "b.1",
+            Mode.OVERLAY,
+            List.of(two.allocate("b.1", "net", "10.0.1.3/24")),
+            PortConfig.newBuilder().setTargetPort(7).build());
+    var server = new Namespace(Objects.requireNonNull(attached.namespace()));
+    var assigned = attached.ports().getFirst().getPublishedPort();
+    echo(server, 7);
+    echo(two.own(), 8080);
+    echo(two.own(), 22);
+    hosts.serve(two.own(), "other");
+    var overlay = connect(client, "10.0.1.3", 7);
+    var proxied = connect(one.own(), two.address(), assigned);
+    var hostMode = connect(one.own(), two.address(), 8080);
+    var all = List.of(overlay, proxied, hostMode);
+    countMarkers();
+    exchange(overlay, 1_000);
+    assertThat(markers()).isPositive();
+
+    var first = ends.add(one.place);
+    var second = ends.add(two.place);
+    first.tunnel.carry(Set.of(8080), Set.of());
+    second.tunnel.carry(Set.of(8080), Set.of(7));
+    second.tunnel.assigned(attached.ports());
+    two.own()
+        .nft(
+            "table inet ufw { chain input { type filter hook input priority 0; policy drop; udp"
+                + " dport 2377 accept; iifname eth0 meta l4proto tcp accept; }; }");
+    ends.turnOn();
+    countMarkers();
+    for (var socket : all) {
+      exchange(socket, 60_000);
+    }
+    await(
+        "large datagrams",
+        () -> echoes(client, "10.0.1.3", 1_422) && echoes(client, "10.0.1.3", 9_000));
+    var fragments = fragments(one.own());
+    exchange(connect(client, "10.0.1.3", 7), 60_000);
+    assertThat(fragments(one.own())).isEqualTo(fragments);
+    assertThat(first.report().getMtu()).isEqualTo(1440);
+    assertThat(isClosed(hosts.wire, two.address(), assigned)).isTrue();
+    assertThat(isClosed(hosts.wire, two.address(), 8080)).isFalse();
+
+    // Data is under way in both directions, and the kernel reports a closed port.
+    for (var end : List.of(second, first)) {
+      var busy =
+          List.of(
+              connect(client, "10.0.1.3", 7),
+              connect(one.own(), two.address(), assigned),
+              connect(one.own(), two.address(), 8080));
+      var paused = end.tunnel;
+      synchronized (paused) {
+        for (var socket : busy) {
+          socket.getOutputStream().write(MARKER.repeat(6_000).getBytes(ISO_8859_1));
+        }
+        end.place.host().nft("flush ruleset");
+        send(one.own(), two.address(), 29_999);
+        end.place.host().ip(List.of("link delete " + end.link()));
+        send(one.own(), two.address(), 29_999);
+        send(two.own(), one.address(), 29_999);
+        assertThat(get(one.own(), two.address())).isEqualTo("other " + one.address());
+      }
+      hosts.pass(NodeNetworks.REPAIR_PERIOD);
+      end.repair();
+      ends.await(
+          "the repair", () -> !end.link().isEmpty() && !isClosed(one.own(), two.address(), 8080));
+    }
+    var paused = first.tunnel;
+    synchronized (paused) {
+      one.own().ip(List.of("rule flush protocol 83"));
+      send(one.own(), two.address(), 29_999);
+    }
+    first.repair();
+    ends.await("the rules", () -> !isClosed(one.own(), two.address(), assigned));
+    exchange(connect(client, "10.0.1.3", 7), 60_000);
+    assertThat(isClosed(hosts.wire, two.address(), assigned)).isTrue();
+    assertThat(markers()).isZero();
+
+    ends.phase = TunnelPhase.TUNNEL_PHASE_OFF;
+    ends.await(
+        "the removal", () -> first.tunnel.report().isEmpty() && second.tunnel.report().isEmpty());
+    assertThat(
+            two.own().ip(List.of("link", "rule", "route show table all"))
+                + two.own().run("nft", "list ruleset"))
+        .doesNotContain("skw", "proto 83");
+    assertThat(isClosed(hosts.wire, two.address(), assigned)).isFalse();
+  }
+
+  @Test
+  void keysRotateSurviveARestartAndEndWithTheirNodeOverIpv6() throws IOException {
+    var first = ends.add(ends.machine("one", "2001:db8::1/64"), "2001:db8::1");
+    var second = ends.add(ends.machine("two", "2001:db8::2/64"), "2001:db8::2");
+    echo(second.place.host(), 20_000);
+    ends.turnOn();
+    countMarkers();
+    var socket = connect(first.place.host(), "2001:db8::2", 20_000);
+    exchange(socket, 60_000);
+    var key = second.report().getKey();
+
+    second.restart();
+    assertThat(second.report().getKey()).isEqualTo(key);
+    exchange(socket, 1_000);
+
+    second.clock.addAndGet(NodeNetworks.KEY_PERIOD.toNanos());
+    ends.await("the next key", () -> !second.report().getNextKey().isEmpty());
+    ends.publish();
+    // No leader tells the peer of the change.
+    var longest = new long[1];
+    await(
+        "the new key",
+        () -> {
+          var changed = !second.report().getKey().equals(key);
+          var start = System.nanoTime();
+          await("an echo", () -> echoes(first.place.host(), "2001:db8::2", 20_000, 100));
+          longest[0] = Math.max(longest[0], System.nanoTime() - start);
+          return changed;
+        });
+    assertThat(longest[0]).isLessThan(4_000_000_000L);
+    exchange(socket, 1_000);
+
+    ends.remove(second);
+    await("no peer", () -> first.place.host().run("wg", "show", first.link(), "peers").isBlank());
+    send(first.place.host(), "2001:db8::2", 20_000);
+    assertThat(isClosed(first.place.host(), "2001:db8::2", 20_000)).isTrue();
+    assertThat(markers()).isZero();
+  }
+
+  @Test
+  void workersBehindNatMeetAtAManagerOverANarrowPathUntilADirectOneOpens() throws IOException {
+    var manager = ends.add(ends.machine("manager", "192.0.2.1/24"), "192.0.2.1");
+    manager.peer.setManager(true);
+    var leftRouter = ends.machine("left-router", "192.0.2.2/24");
+    var rightRouter = ends.machine("right-router", "192.0.2.3/24");
+    var left = behind(leftRouter, "left", "198.51.100.2", "192.0.2.2");
+    var right = behind(rightRouter, "right", "198.51.100.3", "192.0.2.3");
+    rightRouter.nft(
+        "table ip narrow { chain forward { type filter hook forward priority 0; meta length > 1400"
+            + " drop; }; }");
+    echo(right.place.host(), 20_000);
+    ends.turnOn();
+    ends.await("the MTU", () -> left.report().getMtu() == 1312 && right.report().getMtu() == 1312);
+    countMarkers();
+
+    assertThat(left.report().getRelayedNodeIdsList()).containsExactly(right.place.nodeId());
+    var socket = connect(left.place.host(), "198.51.100.3", 20_000);
+    exchange(socket, 60_000);
+    exchange(connect(manager.place.host(), "198.51.100.3", 20_000), 60_000);
+    left.restart();
+    assertThat(left.place.host().run("wg", "show", left.link(), "allowed-ips")).contains("(none)");
+
+    rightRouter.nft(
+        "table ip open { chain in { type nat hook prerouting priority -100; iifname eth0 udp dport"
+            + " 2377 dnat to 10.9.0.2; }; }");
+    rightRouter.nft("flush chain ip nat input");
+    ends.await(
+        "the direct path",
+        () ->
+            left.report().getRelayedNodeIdsCount() + right.report().getRelayedNodeIdsCount() == 0
+                && left.report().getUnreachedNodeIdsCount() == 0
+                && left.place
+                    .host()
+                    .run("wg", "show", left.link(), "allowed-ips")
+                    .lines()
+                    .noneMatch(line -> line.contains("(none)")));
+    exchange(socket, 60_000);
+    assertThat(markers()).isZero();
+  }
+
+  /// A node with a chosen address, behind a router that gives each flow a random port.
+  private End behind(Namespace router, String name, String address, String seen)
+      throws IOException {
+    var home = hosts.namespace(name);
+    router.ip(
+        List.of(
+            "link add lan up type veth peer name eth0 netns " + home.file(),
+            "address add 10.9.0.1/24 dev lan"));
+    router.sysctl("net.ipv4.ip_forward", "1");
+    router.nft(
+        """
+        table ip nat {
+          chain out { type nat hook postrouting priority 100; oifname eth0 masquerade random; }
+          chain input { type filter hook input priority 0; drop; }
+        }\
+        """);
+    home.ip(
+        List.of(
+            "address add 10.9.0.2/24 dev eth0",
+            "link set eth0 up",
+            "route add default via 10.9.0.1"));
+    var end = ends.add(home, address);
+    end.peer.setSeenAddr(seen);
+    return end;
+  }
+
+  /// Counts the packets on the wire that have the marker at an offset beyond all headers.
+  private void countMarkers() throws IOException {
+    var rules = new StringBuilder();
+    for (var offset = 150; offset < 150 + MARKER.length(); offset++) {
+      rules.append("@nh,%d,32 0x504c4149 counter name seen\n".formatted(offset * 8));
+      rules.append("@nh,%d,32 0x504c4149 counter name seen\n".formatted((offset - 60) * 8));
+    }
+    hosts.wire.nft(
+        "flush ruleset\ntable bridge wire { counter seen {}\nchain count { type filter hook prerouting priority 0;\n%s}\n}"
+            .formatted(rules));
+  }
+
+  private int markers() throws IOException {
+    var listing = hosts.wire.run("nft", "list counter bridge wire seen");
+    return Integer.parseInt(listing.replaceAll("(?s).*packets (\\d+).*", "$1"));
+  }
+
+  private static String fragments(Namespace host) throws IOException {
+    return host.run("nstat", "-asz", "IpFragCreates");
+  }
+
+  private void echo(Namespace namespace, int port) throws IOException {
+    var at = new InetSocketAddress(port);
+    var tcp = hosts.closeLater(namespace.call(() -> ServerSocketChannel.open().bind(at)));
+    var udp = hosts.closeLater(namespace.call(() -> DatagramChannel.open().bind(at)));
+    Hosts.repeat(
+        udp,
+        () -> {
+          var datagram = ByteBuffer.allocate(10_000);
+          var sender = udp.receive(datagram);
+          return udp.send(datagram.flip(), sender);
+        });
+    Hosts.repeat(
+        tcp,
+        () -> {
+          var client = tcp.accept();
+          Hosts.repeat(
+              client,
+              () -> {
+                try (client) {
+                  return client
+                      .socket()
+                      .getInputStream()
+                      .transferTo(client.socket().getOutputStream());
+                }
+              });
+          return client;
+        });
+  }
+
+  private Socket connect(Namespace from, String address, int port) throws IOException {
+    var socket = hosts.closeLater(from.call(() -> SocketChannel.open().socket()));
+    socket.connect(new InetSocketAddress(address, port), Hosts.PATIENCE_MILLIS);
+    socket.setSoTimeout(Hosts.PATIENCE_MILLIS);
+    return socket;
+  }
+
+  private static void exchange(Socket socket, int bytes) throws IOException {
+    var data = MARKER.repeat(bytes / MARKER.length()).getBytes(ISO_8859_1);
+    socket.getOutputStream().write(data);
+    assertThat(socket.getInputStream().readNBytes(data.length)).isEqualTo(data);
+  }
+
+  private static boolean isClosed(Namespace from, String address, int port) throws IOException {
+    try (var socket = from.call(() -> SocketChannel.open().socket())) {
+      socket.connect(new InetSocketAddress(address, port), 500);
+      return false;
+    } catch (IOException e) {
+      return true;
+    }
+  }
+
+  private static void send(Namespace from, String address, int port) throws IOException {
+    var _ = echoes(from, address, port, 800);
+  }
+
+  private static boolean echoes(Namespace from, String address, int bytes) throws IOException {
+    return echoes(from, address, 7, bytes);
+  }
+
+  private static boolean echoes(Namespace from, String address, int port, int bytes)
+      throws IOException {
+    var data = MARKER.repeat(bytes).getBytes(ISO_8859_1);
+    try (var socket = from.call(() -> DatagramChannel.open().socket())) {
+      socket.setSoTimeout(50);
+      socket.send(new DatagramPacket(data, bytes, new InetSocketAddress(address, port)));
+      var answer = new DatagramPacket(data, data.length);
+      socket.receive(answer);
+      return answer.getLength() == bytes;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+}

@@ -113,7 +113,7 @@ class OperationsTest {
         container.prune container.remove container.rename container.restart container.start
         container.stop container.unpause container.update exec.start image image.create image.prune
         image.remove network.connect network.create network.disconnect network.prune network.remove
-        node.lead node.remove node.update secret.create secret.remove secret.update service.create
+        node.lead node.reboot node.remove node.update secret.create secret.remove secret.update service.create
         service.exec service.promote service.rebalance service.remove service.update
         support-bundle.inspect swarm.backup swarm.backup.inspect swarm.consolidate swarm.init
         swarm.inspect swarm.join swarm.leave swarm.rebalance swarm.rebalance.stop swarm.rejoin

@@ -164,7 +164,7 @@ class RolesTest {
       image.create image.inspect image.load image.prune image.remove image.save image.save-one
       image.tag lab.exercise.hint lab.exercise.start lab.exercise.submit lab.inspect lab.node.kill
       lab.node.start lab.pulse network.connect network.disconnect network.doctor network.prune
-      node.change node.lead node.preview node.remove node.update service.rebalance support-bundle.inspect
+      node.change node.lead node.preview node.reboot node.remove node.update service.rebalance support-bundle.inspect
       swarm.backup swarm.backup.inspect swarm.consolidate swarm.init swarm.inspect swarm.join
       swarm.leave swarm.rebalance swarm.rebalance.stop swarm.rejoin swarm.restore swarm.state
       swarm.unlock swarm.unlockkey swarm.update swarm.upgrade swarm.upgrade.package system.daemon

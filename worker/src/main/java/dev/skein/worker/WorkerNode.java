@@ -98,6 +98,7 @@ public final class WorkerNode implements AutoCloseable {
   private final NodeNetworks networks;
   private final InProcessGrpcServer local;
   private final NodeDescriber describer;
+  private final HostReboot reboot = HostReboot.ofThisMachine(this::describeAnew);
   private final List<String> formerNodeIds;
   private final ImageService images;
   private final NodeTransfers transfers;
@@ -329,6 +330,9 @@ public final class WorkerNode implements AutoCloseable {
       // The leader may be another, with another clock.
       LockSupport.unpark(forecaster);
     }
+    if (message.hasReboot()) {
+      reboot.follow(message.getReboot());
+    }
     if (message.hasHoldingsChanged()) {
       transfers.holdings().check();
     }
@@ -462,6 +466,7 @@ public final class WorkerNode implements AutoCloseable {
     tunnel.report().ifPresent(description::setTunnel);
     engine.describe(description);
     volumes.describe(description);
+    description.setBoot(reboot.describe());
     proxyOutage.ifPresent(description::setProxyOutage);
     // Sorted, because the managers store every description that differs from the last.
     var failed = new TreeMap<String, String>();

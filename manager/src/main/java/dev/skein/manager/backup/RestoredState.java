@@ -2,6 +2,7 @@ package dev.skein.manager.backup;
 
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -15,6 +16,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.RebootState;
 import dev.skein.proto.v1.Restoration;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.VolumeClaim;
@@ -53,6 +55,10 @@ public final class RestoredState {
             .setFeatureLevel(FeatureLevels.PROGRAM)
             .clearUpgrade()
             .clearBackupStatus();
+    if (Reboots.isRunning(cluster.getReboot())) {
+      // The new leader ends the drain, and orders no reboot.
+      cluster.getRebootBuilder().setState(RebootState.REBOOT_STATE_DRAINING).setStopping(true);
+    }
     if (request.getDropNodes()) {
       cluster.setRootCa(RootAuthority.create(now, random)).clearRootRotation().clearRemovedNodes();
     }

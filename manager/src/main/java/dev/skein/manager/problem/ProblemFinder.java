@@ -17,6 +17,7 @@ import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.manager.stack.query.StackProblems;
 import dev.skein.manager.tunnel.query.TunnelProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
+import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMute;
@@ -41,6 +42,7 @@ public final class ProblemFinder {
           TunnelProblems::of,
           QuorumProblems::of,
           UpgradeProblems::of,
+          UpgradeProblems::ofReboot,
           ServiceProblems::of,
           PortProblems::of,
           RouteProblems::of,
@@ -99,7 +101,8 @@ public final class ProblemFinder {
 
   /// A mute of a cause also covers what follows from it.
   private static List<Problem> muted(List<Problem> problems, ClusterState state, Instant now) {
-    var mutes = AlertMutes.active(state, now);
+    var mutes = new ArrayList<>(AlertMutes.active(state, now));
+    mutes.addAll(Reboots.mutes(state, now));
     var byId = new HashMap<String, Problem>();
     problems.forEach(each -> byId.put(each.getId(), each));
     var result = new ArrayList<Problem>();

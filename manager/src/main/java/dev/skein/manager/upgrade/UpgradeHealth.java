@@ -20,8 +20,8 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Judges the cluster before and after one node's daemon is replaced. Problems that existed before
-/// don't count against the new daemon.
+/// Judges the cluster before and after one node's upgrade or reboot. Problems that existed before
+/// don't count against the node.
 ///
 /// @param reachable Raft ids of the managers that answer the leader, its own included
 record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
@@ -30,7 +30,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
 
   private record Problem(long size, String text) {}
 
-  /// Returns why the cluster can't risk upgrading the node now.
+  /// Returns why the cluster can't risk restarting the node now.
   Optional<String> obstacle() {
     if (!NodeStates.isReady(node)) {
       return Optional.of("it is not ready");
@@ -85,14 +85,23 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
     return Optional.empty();
   }
 
-  /// Describes something that is worse than in the baseline.
-  Optional<String> regression(UpgradeBaseline before) {
+  /// Describes a capability that the node had in the baseline, and lacks now.
+  Optional<String> lostCapability(UpgradeBaseline before) {
     for (var capability : node.getDescription().getCapabilitiesList()) {
       if (!capability.getAvailable()
           && before.getCapabilitiesList().contains(capability.getName())) {
         return Optional.of(lacks(capability));
       }
     }
+    return Optional.empty();
+  }
+
+  /// Describes something that is worse than in the baseline.
+  Optional<String> regression(UpgradeBaseline before) {
+    return lostCapability(before).or(() -> newTrouble(before));
+  }
+
+  private Optional<String> newTrouble(UpgradeBaseline before) {
     return troubles().entrySet().stream()
         .filter(now -> now.getValue().size() > before.getTroublesOrDefault(now.getKey(), 0))
         .map(now -> now.getValue().text())
@@ -139,7 +148,8 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
         .filter(task -> isLasting(state.service(task.getServiceId())));
   }
 
-  private static boolean isLasting(@Nullable Service service) {
+  /// Whether the service keeps its tasks running.
+  static boolean isLasting(@Nullable Service service) {
     return service != null
         && ServiceStates.getsTasks(service)
         && !Mode.of(service.getSpec()).isJob();

@@ -12,11 +12,18 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
+import dev.skein.manager.upgrade.admission.ChangeReboot;
 import dev.skein.manager.upgrade.admission.UpgradeAdmission;
+import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.upgrade.state.Upgrades;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.PackageChunk;
+import dev.skein.proto.v1.RebootOrder;
+import dev.skein.proto.v1.RebootRequest;
+import dev.skein.proto.v1.RebootResponse;
+import dev.skein.proto.v1.RebootState;
 import dev.skein.proto.v1.Upgrade;
 import dev.skein.proto.v1.UpgradeOrder;
 import dev.skein.proto.v1.UpgradeReport;
@@ -48,12 +55,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Serves upgrades on the leader. While an upgrade runs, a virtual thread stores the decisions of
-/// [UpgradeSteps] and repeats the nodes' orders. Thread-safe.
+/// Serves upgrades and reboots on the leader. While one runs, a virtual thread stores the decisions
+/// of [UpgradeSteps] or [RebootSteps], and repeats the nodes' orders. Thread-safe.
 public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implements LeaderRoutine {
   private static final Logger LOG = LoggerFactory.getLogger(UpgradeService.class);
   private static final Duration ROUND = Duration.ofMillis(400);
   private static final Duration HAND_OVER = Duration.ofSeconds(10);
+
+  /// The nodes find a new leader within this time.
+  private static final Duration SETTLING = Duration.ofSeconds(30);
+
   private static final int VERSION_CHARS = 100;
   private static final int PROBLEM_CHARS = 1_000;
 
@@ -88,7 +99,8 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
   @Override
   public synchronized void begin() {
     leading = true;
-    if (Upgrades.isRunning(Upgrades.of(store.state()))) {
+    if (Upgrades.isRunning(Upgrades.of(store.state()))
+        || Reboots.isRunning(Reboots.of(store.state()))) {
       drive();
     }
   }
@@ -150,6 +162,25 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
         });
   }
 
+  @Override
+  public void reboot(RebootRequest request, StreamObserver<RebootResponse> observer) {
+    UnaryResponse.to(
+        observer,
+        () -> {
+          var id = new IdSource(config.random()).next();
+          var change = new ChangeReboot(request, id, config.clock().instant());
+          var admitted = mutations.dryRun(UnaryResponse.await(store.read()), change);
+          var response = RebootResponse.newBuilder().addAllWarnings(admitted.warnings());
+          if (!request.getDryRun()) {
+            drive();
+            response
+                .setIndex(mutations.commit(change).index())
+                .setReboot(Reboots.of(store.state()));
+          }
+          return response.build();
+        });
+  }
+
   /// The service that nodes call.
   public BindableService forNodes() {
     return new NodeUpgradesGrpc.NodeUpgradesImplBase() {
@@ -200,11 +231,12 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     return text.substring(0, Math.min(text.length(), charsMax)).replaceAll("\\p{C}", " ");
   }
 
-  /// Drives an upgrade. A new leader restarts its timers, so a wait can only grow.
+  /// Drives an upgrade or a reboot. A new leader restarts timers, so a wait can only grow.
   private final class Driver implements Runnable {
     private Upgrade seen = Upgrade.getDefaultInstance();
     private Instant steppedAt = config.steadyClock().instant();
     private Instant changedAt = steppedAt;
+    private final Instant settledAt = steppedAt.plus(SETTLING);
 
     @Override
     public void run() {
@@ -212,9 +244,11 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
         try {
           if (Upgrades.isRunning(Upgrades.of(store.state()))) {
             round(UnaryResponse.await(store.read()));
+          } else if (Reboots.isRunning(Reboots.of(store.state()))) {
+            rebootRound(UnaryResponse.await(store.read()));
           }
         } catch (StatusException e) {
-          LOG.debug("the upgrade goes on in the next round", e);
+          LOG.debug("the work goes on in the next round", e);
         } catch (InterruptedException e) {
           return;
         }
@@ -248,13 +282,31 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
               .next();
       if (!next.equals(upgrade)) {
         save(state, next);
-      } else if (waited.compareTo(HAND_OVER) > 0 || !handOver(state)) {
+      } else if (waited.compareTo(HAND_OVER) > 0 || !handOver(state, Upgrades.restarting(state))) {
         var current = Upgrades.unsettled(upgrade);
         if (current != null) {
           order(current, current.getState());
         } else if (upgrade.getState() == UPGRADE_STATE_PREPARING) {
           upgrade.getStepsList().forEach(step -> order(step, step.getState()));
         }
+      }
+    }
+
+    private void rebootRound(ClusterState state) throws StatusException, InterruptedException {
+      var reboot = Reboots.of(state);
+      var now = config.clock().instant();
+      var isNew = config.steadyClock().instant().isBefore(settledAt);
+      var leader = new RebootSteps.Leader(config.nodeId(), reachable(), isNew);
+      var changes = new RebootSteps(state, leader, now).next();
+      if (!changes.isEmpty()) {
+        UnaryResponse.await(store.propose(ChangeSets.of(now, changes)));
+        LOG.info("reboot: {}", Reboots.of(store.state()).getMessage());
+      } else if (reboot.getState() == RebootState.REBOOT_STATE_REBOOTING
+          && (now.isAfter(Times.instant(reboot.getSince()).plus(HAND_OVER))
+              || !handOver(state, reboot.getNodeId()))) {
+        var order = RebootOrder.newBuilder().setId(reboot.getId()).setBootId(reboot.getBootId());
+        var message = DispatcherMessage.newBuilder().setReboot(order).build();
+        var _ = sessions.send(reboot.getNodeId(), message);
       }
     }
 
@@ -277,8 +329,9 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     }
 
     /// When it is the leader's turn, another manager takes over and gives the order.
-    private boolean handOver(ClusterState state) throws StatusException, InterruptedException {
-      if (!Upgrades.restarting(state).equals(config.nodeId())) {
+    private boolean handOver(ClusterState state, String nodeId)
+        throws StatusException, InterruptedException {
+      if (!nodeId.equals(config.nodeId())) {
         return false;
       }
       var reachable = reachable();

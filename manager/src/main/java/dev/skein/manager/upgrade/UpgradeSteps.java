@@ -96,7 +96,9 @@ record UpgradeSteps(
     }
     if (!next.getDigest().isEmpty()) {
       // Prefer the version that a manager reports.
-      waiting().stream().max(order()).ifPresent(node -> next.setVersion(report(node).getVersion()));
+      waiting().stream()
+          .max(order(leaderId))
+          .ifPresent(node -> next.setVersion(report(node).getVersion()));
     }
     return next.setState(UPGRADE_STATE_ROLLING);
   }
@@ -120,7 +122,7 @@ record UpgradeSteps(
   }
 
   private Upgrade.Builder beginStep() {
-    var node = waiting().stream().min(order()).orElse(null);
+    var node = waiting().stream().min(order(leaderId)).orElse(null);
     if (node == null) {
       var versions =
           upgrade().getStepsList().stream().map(UpgradeStep::getVersion).distinct().toList();
@@ -153,7 +155,7 @@ record UpgradeSteps(
   }
 
   /// Orders the nodes: workers, then managers, then the leader.
-  private Comparator<Node> order() {
+  static Comparator<Node> order(String leaderId) {
     return Comparator.comparing((Node node) -> node.getId().equals(leaderId))
         .thenComparing(Node::hasManagerStatus)
         .thenComparing(NodeNames::of);

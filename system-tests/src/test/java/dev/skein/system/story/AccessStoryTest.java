@@ -125,6 +125,7 @@ final class AccessStoryTest {
           Map.entry("skein.v1.Alerts/ListMutes", MANAGERS),
           Map.entry("skein.v1.Upgrades/Upload", MANAGERS),
           Map.entry("skein.v1.Upgrades/Change", MANAGERS),
+          Map.entry("skein.v1.Upgrades/Reboot", MANAGERS),
           Map.entry("skein.v1.NodeUpgrades/Download", MEMBERS),
           Map.entry("skein.v1.NodeUpgrades/Report", MEMBERS),
           Map.entry("skein.v1.Membership/JoinRaft", MANAGERS),

@@ -40,6 +40,7 @@ public final class NodeCommands {
         new Entry("promote", "Make nodes managers", NodeRoleCommands::promote),
         new Entry("demote", "Make managers workers", NodeRoleCommands::demote),
         new Entry("lead", "Make a manager the leader", NodeCommands::lead),
+        new Entry("reboot", "Reboot machines one at a time", NodeRebootCommand::leaf),
         new Entry("update", "Change a node", NodeCommands::update),
         Entry.rm("Remove nodes from the swarm", NodeCommands::rm));
   }

@@ -2,18 +2,15 @@ package dev.skein.cli.command.swarm;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Empty;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnknownOutcomeException;
-import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.progress.Poller;
+import dev.skein.cli.progress.RollingRun;
 import dev.skein.model.Sha256;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
@@ -28,6 +25,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.DigestInputStream;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.Set;
 
@@ -35,7 +33,8 @@ import java.util.Set;
 final class SwarmUpgradeCommand {
   private static final String PATH = "/skein/v1/swarm/upgrade";
   private static final int CHUNK_BYTES = 2 << 20;
-  private static final long LOOK_AGAIN_NANOS = 250_000_000;
+  private static final Duration LOOK_AGAIN = Duration.ofMillis(250);
+
   /// The leader gives a node up after three trial times.
   private static final int SILENT_TRIALS_MAX = 4;
 
@@ -128,56 +127,23 @@ final class SwarmUpgradeCommand {
     return client.get("/swarm", Cluster.getDefaultInstance()).getUpgrade();
   }
 
-  /// Prints the progress. The daemon that answers restarts, too.
   private static int follow(
       CommandContext context, EngineClient client, Upgrade begun, Arguments arguments)
       throws IOException {
-    String id = begun.getId();
-    if (id.isEmpty()) {
+    if (begun.getId().isEmpty()) {
       throw new UsageException("this swarm has had no upgrade: start one with --package FILE");
     }
-    long patience =
-        SILENT_TRIALS_MAX
-            * Times.duration(begun.getTimeout()).plus(Times.duration(begun.getMonitor())).toNanos();
-    var poller = Poller.armed(context, LOOK_AGAIN_NANOS, () -> currentDuringRestarts(client));
-    poller.startingWith(begun).toleratingSilence(patience, client);
-    String shown = "";
-    try {
-      while (poller.next()) {
-        Upgrade now = poller.answer();
-        if (!now.getId().equals(id)) {
-          context.err().println("Another upgrade has begun: see 'skein swarm upgrade'.");
-          return ExitCode.UNKNOWN;
-        }
-        String message = now.getMessage();
-        boolean stopped = now.getState() == UpgradeState.UPGRADE_STATE_STOPPED;
-        if (stopped && !arguments.is("stop")) {
-          context.err().println(message);
-          return ExitCode.FAILURE;
-        }
-        if (!message.equals(shown)) {
-          context.announce(message);
-          shown = message;
-        }
-        if (stopped
-            || now.getState() == UpgradeState.UPGRADE_STATE_COMPLETED
-            || arguments.is("detach")) {
-          return ExitCode.SUCCESS;
-        }
-      }
-      context.err().println("The upgrade continues: see 'skein swarm upgrade'.");
-    } catch (UnreachableException e) {
-      context.err().println(e.getMessage() + "\nRun 'skein swarm upgrade' on another manager.");
-    }
-    return ExitCode.UNKNOWN;
+    var trial = Times.duration(begun.getTimeout()).plus(Times.duration(begun.getMonitor()));
+    return new RollingRun(
+            "upgrade", "skein swarm upgrade", LOOK_AGAIN, trial.multipliedBy(SILENT_TRIALS_MAX))
+        .follow(context, arguments, client, progress(begun), () -> progress(current(client)));
   }
 
-  /// Takes any refusal for an outage.
-  private static Upgrade currentDuringRestarts(EngineClient client) throws IOException {
-    try {
-      return current(client);
-    } catch (ApiException e) {
-      throw new UnreachableException(String.valueOf(e.getMessage()), e);
-    }
+  private static RollingRun.Progress progress(Upgrade upgrade) {
+    return new RollingRun.Progress(
+        upgrade.getId(),
+        upgrade.getMessage(),
+        upgrade.getState() == UpgradeState.UPGRADE_STATE_STOPPED,
+        upgrade.getState() == UpgradeState.UPGRADE_STATE_COMPLETED);
   }
 }

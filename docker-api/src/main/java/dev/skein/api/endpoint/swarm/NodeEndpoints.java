@@ -20,6 +20,8 @@ import dev.skein.proto.v1.LeadNodeRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.RebootRequest;
+import dev.skein.proto.v1.RebootResponse;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateWarnings;
@@ -47,6 +49,9 @@ public record NodeEndpoints(ControlClient control, LocalNode node) {
             .answers(UpdateWarnings.class, this::preview),
         operation("DELETE /nodes/{id}?force", "node.remove", ADMIN)
             .answers(ReplyFormat.view(UpdateWarnings.class), this::remove),
+        operation("POST /skein/v1/swarm/reboot", "node.reboot", ADMIN)
+            .takes(RebootRequest.class)
+            .answers(RebootResponse.class, this::reboot),
         operation("POST /skein/v1/nodes/{id}/lead", "node.lead", ADMIN)
             .answersEmpty(200, this::lead));
   }
@@ -94,6 +99,12 @@ public record NodeEndpoints(ControlClient control, LocalNode node) {
         UpdateNodeRequest.newBuilder().setRef(request.parameter("id")).setSpec(request.body());
     var warnings = control.call().previewNodeUpdate(update.build()).getWarningsList();
     return UpdateWarnings.newBuilder().addAllWarnings(warnings).build();
+  }
+
+  private RebootResponse reboot(ApiRequest<RebootRequest> request) throws StatusException {
+    var done = control.upgrades().reboot(request.body());
+    request.answerAt(done.getIndex());
+    return done;
   }
 
   private void lead(ApiRequest<?> request) throws StatusException {

@@ -68,6 +68,7 @@ public final class Redaction {
           PortConfig name task_addr host_addr
           Problem id kind name caused_by service
           Rearrangement id emptied_node_ids
+          Reboot id node_ids node_id
           RemoteManager node_id addr
           RepositorySpec password_secret keys_secret
           Route host path certificate_secret sticky_cookie allow basic_auth_secret
@@ -115,6 +116,7 @@ public final class Redaction {
           Problem text cause repair
           ProxyOutage reason
           Rearrangement message
+          Reboot message
           StackRevision message
           StackServiceStatus message
           TaskStatus message err

@@ -51,6 +51,7 @@ public final class ProblemRecords {
     return switch (problem.getType()) {
       case PROBLEM_TYPE_TWO_MANAGERS,
           PROBLEM_TYPE_UPGRADE_STOPPED,
+          PROBLEM_TYPE_REBOOT_FAILED,
           PROBLEM_TYPE_NODE_DOWN,
           PROBLEM_TYPE_ENCRYPTION_FAILING,
           PROBLEM_TYPE_PEERS_UNREACHED,

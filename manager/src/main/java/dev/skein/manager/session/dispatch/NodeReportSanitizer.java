@@ -16,6 +16,7 @@ import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NamedGenericResource;
+import dev.skein.proto.v1.NodeBoot;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeTunnel;
 import dev.skein.proto.v1.Platform;
@@ -106,6 +107,9 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasTunnel()) {
       taken.setTunnel(tunnel(told.getTunnel()));
     }
+    if (told.hasBoot()) {
+      taken.setBoot(boot(told.getBoot()));
+    }
     networks(told, taken);
     return taken.build();
   }
@@ -132,6 +136,14 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     }
     intake.remark("a WireGuard key of %d bytes", told.size());
     return ByteString.EMPTY;
+  }
+
+  private NodeBoot.Builder boot(NodeBoot told) {
+    return NodeBoot.newBuilder()
+        .setId(intake.line("boot id", told.getId(), ReportSanitizer.WORD_CHARS))
+        .setRefusal(intake.line("reason", told.getRefusal(), ReportSanitizer.TEXT_CHARS))
+        .setFailedRebootId(intake.line("id", told.getFailedRebootId(), ReportSanitizer.WORD_CHARS))
+        .setFailure(intake.line("error", told.getFailure(), ReportSanitizer.TEXT_CHARS));
   }
 
   /// Other nodes put these values into their kernels and name servers.

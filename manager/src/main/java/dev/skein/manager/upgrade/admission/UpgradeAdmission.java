@@ -7,6 +7,7 @@ import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Upgrade;
@@ -79,14 +80,19 @@ public final class UpgradeAdmission {
     return upgrade;
   }
 
-  private static void requireWithin(String name, long seconds, int min) throws Rejection {
+  /// Refuses a time that is shorter than `min` seconds, or longer than an hour.
+  static void requireWithin(String name, long seconds, int min) throws Rejection {
     if (seconds < min || seconds > SECONDS_MAX) {
       throw Rejection.invalid("invalid %s of %ds: give %ds to 1h", name, seconds, min);
     }
   }
 
-  /// Refuses a request while an upgrade is running.
+  /// Refuses a request while an upgrade or a reboot is running.
   public static void requireIdle(ClusterState state) throws Rejection {
+    if (Reboots.isRunning(Reboots.of(state))) {
+      throw Rejection.precondition(
+          "a reboot is running already: follow it with 'skein node reboot', or end it with --stop");
+    }
     if (Upgrades.isRunning(Upgrades.of(state))) {
       throw Rejection.precondition(
           "an upgrade is running already: follow it with 'skein swarm upgrade', or end it with"

@@ -1,0 +1,402 @@
+package dev.skein.manager.upgrade;
+
+import static dev.skein.manager.plan.World.replicated;
+import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_ACTIVE;
+import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_DRAIN;
+import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_PAUSE;
+import static dev.skein.proto.v1.NodeState.NODE_STATE_DOWN;
+import static dev.skein.proto.v1.NodeState.NODE_STATE_READY;
+import static dev.skein.proto.v1.RebootState.REBOOT_STATE_COMPLETED;
+import static dev.skein.proto.v1.RebootState.REBOOT_STATE_DRAINING;
+import static dev.skein.proto.v1.RebootState.REBOOT_STATE_FAILED;
+import static dev.skein.proto.v1.RebootState.REBOOT_STATE_REBOOTING;
+import static dev.skein.proto.v1.RebootState.REBOOT_STATE_STOPPED;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.manager.plan.World;
+import dev.skein.manager.problem.ProblemFinder;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.upgrade.admission.ChangeReboot;
+import dev.skein.manager.upgrade.admission.UpgradeAdmission;
+import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.GlobalMode;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.Reboot;
+import dev.skein.proto.v1.RebootRequest;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.proto.v1.UpgradeState;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ChangeSets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// Reboots with the real planners. The manager `a` leads, and is alone until other nodes join.
+class RebootStepsTest {
+  private static final Duration OVERDUE = Duration.ofMinutes(11);
+
+  private final World world = VolumeWorld.create("a");
+  private final Set<String> reachable = new HashSet<>();
+  private final List<String> rebooted = new ArrayList<>();
+  private Predicate<Task> stuck = _ -> false;
+  private boolean isNewLeader;
+
+  @BeforeEach
+  void oneManager() {
+    managers("a");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8})
+  void eachNodeRebootsOnceAndInOrderWithinTheBudgetsWhileTasksAreSlow(int seed) throws Rejection {
+    managers("b", "c");
+    workers("w");
+    var agent = replicated("agent", 1);
+    agent.getModeBuilder().setGlobal(GlobalMode.getDefaultInstance());
+    var db = VolumeWorld.stateful("db", "data");
+    db.getModeBuilder().getReplicatedBuilder().setReplicas(3);
+    world.create(replicated("web", 7).setMaxUnavailable(1)).create(agent);
+    world.create(startFirst(replicated("api", 2))).create(db.setMaxUnavailable(1)).work();
+    var homes = homes("db");
+    var specs = world.state().nodes().values().stream().map(Node::getSpec).toList();
+    var random = new Random(seed);
+    stuck = _ -> random.nextInt(4) > 0;
+    start();
+    for (var round = 0; round < 2_000 && Reboots.isRunning(reboot()); round++) {
+      if (random.nextInt(10) == 0) {
+        world.changeLeader();
+      }
+      round();
+      if (isOrdered() && random.nextBoolean()) {
+        assertThat(world.running("web")).hasSize(7);
+        var name = reboot().getNodeId();
+        shutDown(name);
+        assertThat(missing("db")).isLessThanOrEqualTo(1);
+        boot(name);
+      }
+      assertThat(List.of(missing("web"), missing("db"))).allMatch(count -> count <= 1);
+      assertThat(missing("api")).isZero();
+      assertThat(world.running("agent")).hasSizeGreaterThanOrEqualTo(3);
+    }
+    assertThat(reboot().getState()).as(reboot().getMessage()).isEqualTo(REBOOT_STATE_COMPLETED);
+    assertThat(reboot().getMessage()).contains("skein swarm rebalance");
+    assertThat(rebooted).containsExactly("w", "b", "c", "a");
+    assertThat(homes("db")).isEqualTo(homes);
+    assertThat(world.running("agent")).hasSize(4);
+    assertThat(world.state().nodes().values()).map(Node::getSpec).isEqualTo(specs);
+  }
+
+  @Test
+  void aSingleNodeSaysWhatStopsAndRebootsWithoutWaitingForTheDrain() throws Rejection {
+    world.create(replicated("web", 3).setMaxUnavailable(1)).work();
+    assertThat(start()).anyMatch(it -> it.contains("one node")).anyMatch(it -> it.contains("web"));
+    assertThat(finish().getState()).isEqualTo(REBOOT_STATE_COMPLETED);
+    assertThat(world.running("web")).hasSize(3);
+  }
+
+  @Test
+  void boundReplicasStopOnlyWithinTheirBudget() throws Rejection {
+    workers("w");
+    world.create(startFirst(boundTo("w", "cache", 2)).setMaxUnavailable(1)).work();
+    assertThatThrownBy(() -> start("w")).hasMessageContaining("service cache, and its --max-unav");
+    world.update("cache", spec -> spec.setMaxUnavailable(2));
+    assertThat(start("w")).singleElement().asString().contains("cache on node w stop until");
+    assertThat(finish().getState()).isEqualTo(REBOOT_STATE_COMPLETED);
+    assertThat(homes("cache")).containsExactly("w", "w");
+  }
+
+  @Test
+  void aDrainThatCannotEndNeverPassesItsDeadlineAndGivesTheNodeBack() throws Rejection {
+    workers("w");
+    world.create(replicated("web", 6).setMaxUnavailable(1)).work();
+    edit("w", node -> node.getSpecBuilder().setDrainDeadline(Times.proto(Duration.ZERO)));
+    var spec = node("w").getSpec();
+    stuck = task -> task.getNodeId().equals("a");
+    start("w");
+    assertThat(rest().getMessage()).startsWith("w: waiting: service web");
+    world.pass(OVERDUE);
+    assertThat(rest().getState()).isEqualTo(REBOOT_STATE_FAILED);
+    assertThat(reboot().getMessage()).endsWith("Not rebooted: w.");
+    assertThat(missing("web")).isEqualTo(1);
+    assertThat(node("w").getSpec()).isEqualTo(spec);
+  }
+
+  @Test
+  void aPausedNodeStaysPausedAndADrainedNodeStaysDrained() throws Rejection {
+    workers("p", "q");
+    world.availability("p", NODE_AVAILABILITY_PAUSE).drain("q");
+    start("p", "q");
+    finish();
+    assertThat(rebooted).containsExactly("p", "q");
+    assertThat(node("p").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_PAUSE);
+    assertThat(node("q").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_DRAIN);
+  }
+
+  @Test
+  void aUsersAvailabilityEndsTheRebootBeforeTheOrderAndIsKeptAfterIt() throws Rejection {
+    workers("w");
+    start("w");
+    round();
+    world.availability("w", NODE_AVAILABILITY_ACTIVE);
+    assertThat(rest().getState()).isEqualTo(REBOOT_STATE_STOPPED);
+    assertThat(node("w").getSpec().hasDrainDeadline()).isFalse();
+    start("w");
+    rest();
+    world.availability("w", NODE_AVAILABILITY_PAUSE);
+    assertThat(finish().getState()).isEqualTo(REBOOT_STATE_COMPLETED);
+    assertThat(node("w").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_PAUSE);
+  }
+
+  @Test
+  void aStopEndsADrainAtOnceAndLetsAnOrderedNodeFinish() throws Rejection {
+    workers("w");
+    start();
+    assertThat(round().getState()).isEqualTo(REBOOT_STATE_DRAINING);
+    stop();
+    assertThat(rest().getMessage()).isEqualTo("Stopped on request. Not rebooted: w a.");
+    start();
+    rest();
+    stop();
+    assertThat(finish().getMessage()).isEqualTo("Stopped on request. Not rebooted: a.");
+    assertThat(node("w").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_ACTIVE);
+    assertThat(alarms()).isEmpty();
+  }
+
+  @Test
+  void aNodeThatStaysAwayRaisesAlarmsOnlyAfterItsTime() throws Rejection {
+    managers("b", "c");
+    world.create(boundTo("b", "cache", 1)).work();
+    start("b");
+    rest();
+    assertThat(alarms()).isEmpty();
+    shutDown("b");
+    assertThat(ProblemFinder.ofState(world.state(), world.now())).hasSize(2);
+    assertThat(alarms()).isEmpty();
+    world.pass(OVERDUE);
+    isNewLeader = true;
+    assertThat(rest().getState()).isEqualTo(REBOOT_STATE_REBOOTING);
+    isNewLeader = false;
+    assertThat(rest().getMessage()).contains("Stopped at b: it has not come back");
+    assertThat(alarms()).contains("reboot-failed/reboot", "node-down/b", "replicas-failing/cache");
+    boot("b");
+    assertThat(world.work().running("cache")).hasSize(1);
+    stop();
+    assertThat(alarms()).isEmpty();
+  }
+
+  @Test
+  void theOtherOfTwoManagersRaisesNoAlarmWithinTheTime() throws Rejection {
+    managers("b");
+    assertThat(start("b")).singleElement().asString().contains("fewer than three managers");
+    rest();
+    var since = world.now();
+    assertThat(ProblemFinder.withoutQuorum(world.state(), "a", since, since))
+        .isNotEmpty()
+        .allMatch(Problem::hasMutedUntil);
+    assertThat(ProblemFinder.withoutQuorum(world.state(), "a", since, since.plus(OVERDUE)))
+        .noneMatch(Problem::hasMutedUntil);
+  }
+
+  @Test
+  void aRestartOfTheDaemonIsNoRebootAndAFailedCommandEndsTheRun() throws Rejection {
+    start();
+    rest();
+    world.nodeState("a", NODE_STATE_DOWN).nodeState("a", NODE_STATE_READY);
+    assertThat(rest().getState()).isEqualTo(REBOOT_STATE_REBOOTING);
+    describe("a", it -> it.getBootBuilder().setFailedRebootId(reboot().getId()).setFailure("no"));
+    assertThat(rest().getMessage()).isEqualTo("Stopped at a: no. Not rebooted: a.");
+    assertThat(node("a").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_ACTIVE);
+  }
+
+  @Test
+  void aNodeStaysDrainedUntilItHasItsCapabilities() throws Rejection {
+    start();
+    rest();
+    boot("a");
+    describe("a", it -> it.getCapabilitiesBuilder(0).setAvailable(false).setReason("broken"));
+    assertThat(rest().getMessage()).isEqualTo("a: waiting: it lacks 'process' (broken)");
+    assertThat(node("a").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_DRAIN);
+    describe("a", it -> it.getCapabilitiesBuilder(0).setAvailable(true));
+    assertThat(rest().getMessage()).isEqualTo("Done.");
+  }
+
+  @Test
+  void aManagerWaitsForTheQuorumAndANodeForItsVolumeJobs() throws Rejection {
+    world.create(VolumeWorld.stateful("db", "data")).work();
+    managers("b", "c");
+    start("a");
+    reachable.remove("c");
+    assertThat(rest().getMessage()).contains("would lose the quorum");
+    reachable.add("c");
+    var move = VolumeWorld.draft("j", VolumeJobType.VOLUME_JOB_TYPE_MOVE, "b");
+    VolumeWorld.begin(world, move, "a", "data");
+    assertThat(rest().getMessage()).startsWith("a: waiting: the move of volume data");
+    assertThat(node("a").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_ACTIVE);
+  }
+
+  @Test
+  void nothingBeginsIfANodeCannotReboot() {
+    workers("down", "old", "dev", "off");
+    world.nodeState("down", NODE_STATE_DOWN).drain("off").nodeState("off", NODE_STATE_DOWN);
+    describe("old", NodeDescription.Builder::clearBoot);
+    describe("dev", it -> it.getBootBuilder().setRefusal("never"));
+    assertThatThrownBy(this::start)
+        .hasMessageContainingAll("down: it is not ready", "old: it or a manager", "dev: never")
+        .hasMessageNotContaining("off:");
+  }
+
+  @Test
+  void autolockIsAnnouncedAndRebootsAndUpgradesExcludeEachOther() throws Rejection {
+    var cluster = requireNonNull(world.state().cluster()).toBuilder().setUnlockKey("key");
+    cluster.getUpgradeBuilder().setState(UpgradeState.UPGRADE_STATE_ROLLING);
+    world.change(ChangeSets.update(cluster.build()));
+    assertThatThrownBy(this::start).hasMessageContaining("an upgrade is running");
+    Cluster idle = requireNonNull(world.state().cluster()).toBuilder().clearUpgrade().build();
+    world.change(ChangeSets.update(idle));
+    assertThat(start()).anyMatch(it -> it.contains("skein swarm unlock"));
+    assertThat(rest().getMessage()).contains("skein swarm unlock");
+    assertThatThrownBy(() -> UpgradeAdmission.requireIdle(world.state()))
+        .hasMessageContaining("a reboot is running");
+  }
+
+  private void workers(String... names) {
+    for (var name : names) {
+      VolumeWorld.join(world, name);
+      describe(name, it -> it.getBootBuilder().setId("first"));
+    }
+  }
+
+  private void managers(String... names) {
+    workers(names);
+    for (var name : names) {
+      edit(name, node -> node.getManagerStatusBuilder().setRaftId(name));
+      reachable.add(name);
+    }
+  }
+
+  private static ServiceSpec.Builder boundTo(String node, String name, int replicas) {
+    var spec = replicated(name, replicas);
+    spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.hostname==" + node);
+    return spec;
+  }
+
+  private static ServiceSpec.Builder startFirst(ServiceSpec.Builder spec) {
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    return spec;
+  }
+
+  /// Returns the warnings. Without names, all nodes reboot.
+  private List<String> start(String... names) throws Rejection {
+    return ask(RebootRequest.newBuilder().addAllNodes(List.of(names)).setAll(names.length == 0));
+  }
+
+  private void stop() throws Rejection {
+    ask(RebootRequest.newBuilder().setStop(true));
+  }
+
+  private List<String> ask(RebootRequest.Builder request) throws Rejection {
+    var id = "r" + world.state().index();
+    var admitted = new ChangeReboot(request.build(), id, world.now()).decide(world.state());
+    admitted.changes().forEach(world::change);
+    return admitted.warnings();
+  }
+
+  private Reboot round() {
+    var leader = new RebootSteps.Leader("a", reachable, isNewLeader);
+    var changes = new RebootSteps(world.state(), leader, world.now()).next();
+    if (!changes.isEmpty()) {
+      world.store().commit(ChangeSets.of(world.now(), changes));
+    }
+    world.workExcept(stuck).pass(Duration.ofSeconds(1));
+    return reboot();
+  }
+
+  /// Lets 20 seconds pass, in which no machine reboots.
+  private Reboot rest() {
+    for (var round = 0; round < 20; round++) {
+      round();
+    }
+    return reboot();
+  }
+
+  /// Lets the machines follow their orders, for up to a minute in all.
+  private Reboot finish() {
+    for (var round = 0; round < 60 && Reboots.isRunning(round()); round++) {
+      if (isOrdered()) {
+        shutDown(reboot().getNodeId());
+        boot(reboot().getNodeId());
+      }
+    }
+    return reboot();
+  }
+
+  private boolean isOrdered() {
+    return reboot().getState() == REBOOT_STATE_REBOOTING
+        && node(reboot().getNodeId()).getDescription().getBoot().getId().equals(reboot().getBootId());
+  }
+
+  private void shutDown(String name) {
+    edit(name, node -> node.getStatusBuilder().setShuttingDown(true));
+    world.workExcept(task -> !task.getNodeId().equals(name));
+    edit(name, node -> node.getStatusBuilder().setShuttingDown(false));
+    world.nodeState(name, NODE_STATE_DOWN).settle();
+  }
+
+  private void boot(String name) {
+    rebooted.add(name);
+    describe(name, it -> it.getBootBuilder().setId("boot" + rebooted.size()));
+    world.nodeState(name, NODE_STATE_READY);
+  }
+
+  private void describe(String name, Consumer<NodeDescription.Builder> change) {
+    edit(name, node -> change.accept(node.getDescriptionBuilder()));
+  }
+
+  private void edit(String name, Consumer<Node.Builder> change) {
+    var node = node(name).toBuilder();
+    change.accept(node);
+    world.change(ChangeSets.update(node.build()));
+  }
+
+  private Node node(String name) {
+    return requireNonNull(world.state().node(name));
+  }
+
+  private Reboot reboot() {
+    return Reboots.of(world.state());
+  }
+
+  private long missing(String service) {
+    return DisruptionBudget.of(world.state(), world.service(service)).unavailable();
+  }
+
+  private List<String> homes(String service) {
+    return world.running(service).stream().map(Task::getNodeId).toList();
+  }
+
+  private List<String> alarms() {
+    return ProblemFinder.ofState(world.state(), world.now()).stream()
+        .filter(problem -> !problem.hasMutedUntil())
+        .map(Problem::getId)
+        .toList();
+  }
+}

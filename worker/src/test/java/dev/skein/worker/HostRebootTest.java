@@ -38,7 +38,8 @@ class HostRebootTest {
   @Test
   void anOrderIsFollowedOnceAndOnlyInItsBootAndItsFailureIsTold() throws Exception {
     var calls = directory.resolve("calls");
-    var command = List.of("sh", "-c", "echo call >>$0; echo inhibited >&2; false", calls.toString());
+    var command =
+        List.of("sh", "-c", "echo call >>$0; echo inhibited >&2; false", calls.toString());
     var failures = new Semaphore(0);
     var boot = NodeBoot.newBuilder().setId("now");
     var host = new HostReboot(boot.build(), command, failures::release);

@@ -38,6 +38,7 @@ public final class SshChannel implements Closeable {
   private static final int NOISE_BYTES_MAX = 64 << 10;
 
   private static volatile boolean outlastsSignals;
+  private static volatile Redirect messages = Redirect.INHERIT;
   private static volatile boolean dying;
 
   private final DaemonAddress.Ssh endpoint;
@@ -172,11 +173,16 @@ public final class SshChannel implements Closeable {
 
   private static Process start(List<String> command) throws IOException {
     try {
-      return new ProcessBuilder(command).redirectError(Redirect.INHERIT).start();
+      return new ProcessBuilder(command).redirectError(messages).start();
     } catch (IOException e) {
       throw new IOException(
           "The program " + command.getFirst() + " can't be started. Is it installed?", e);
     }
+  }
+
+  /// Hides ssh's messages for later connections, while a command expects them to fail.
+  public static void hideMessages(boolean hidden) {
+    messages = hidden ? Redirect.DISCARD : Redirect.INHERIT;
   }
 
   /// Keeps the connections open at a signal, for a command's last words. Call [#logOut] after them.

@@ -351,7 +351,11 @@ class RebootStepsTest {
 
   private boolean isOrdered() {
     return reboot().getState() == REBOOT_STATE_REBOOTING
-        && node(reboot().getNodeId()).getDescription().getBoot().getId().equals(reboot().getBootId());
+        && node(reboot().getNodeId())
+            .getDescription()
+            .getBoot()
+            .getId()
+            .equals(reboot().getBootId());
   }
 
   private void shutDown(String name) {

@@ -39,10 +39,7 @@ import java.util.stream.Stream;
 /// Decides how a running reboot goes on. Pure; made for one decision.
 final class RebootSteps {
   /// The cluster must be healthy for this long before the next node's turn.
-  static final Duration MONITOR = Duration.ofSeconds(10);
-
-  /// A drain ignores the budgets after its deadline, so the reboot's timeout must come first.
-  private static final Duration DRAIN_DEADLINE = Duration.ofDays(1);
+  private static final Duration MONITOR = Duration.ofSeconds(10);
 
   private static final int INTERRUPTED_MAX = 500;
   private static final int NAMED_MAX = 20;
@@ -118,12 +115,7 @@ final class RebootSteps {
       if (spec.hasDrainDeadline()) {
         reboot.setDrainDeadline(spec.getDrainDeadline());
       }
-      var drained = node.toBuilder().setDrainStartedAt(Times.timestamp(now));
-      drained
-          .getSpecBuilder()
-          .setAvailability(NODE_AVAILABILITY_DRAIN)
-          .setDrainDeadline(Times.proto(DRAIN_DEADLINE));
-      changes.add(ChangeSets.update(drained.build()));
+      changes.add(Reboots.drain(node, now));
     }
   }
 
@@ -237,7 +229,7 @@ final class RebootSteps {
       spec.setAvailability(reboot.getPaused() ? NODE_AVAILABILITY_PAUSE : NODE_AVAILABILITY_ACTIVE);
       spec.clearMoveVolumes();
     }
-    if (spec.getDrainDeadline().equals(Times.proto(DRAIN_DEADLINE))) {
+    if (spec.getDrainDeadline().equals(Times.proto(Reboots.DRAIN_DEADLINE))) {
       spec.clearDrainDeadline();
       if (reboot.hasDrainDeadline()) {
         spec.setDrainDeadline(reboot.getDrainDeadline());

@@ -254,6 +254,18 @@ class RebootStepsTest {
   }
 
   @Test
+  void aDiskThatTheDrainDiscardsIsAnnounced() throws Rejection {
+    var spec = replicated("erp", 1);
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().setSystem(true);
+    var task = world.create(spec).work().slot("erp", 1);
+    var status = task.getStatus().toBuilder();
+    status.getContainerStatusBuilder().setContainerId("c");
+    world.change(ChangeSets.status(task, status.build()));
+    workers("w");
+    assertThat(start("a")).anyMatch(it -> it.startsWith("the disk of erp.1 is discarded"));
+  }
+
+  @Test
   void nothingBeginsIfANodeCannotReboot() {
     workers("down", "old", "dev", "off");
     world.nodeState("down", NODE_STATE_DOWN).drain("off").nodeState("off", NODE_STATE_DOWN);

@@ -10,6 +10,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.model.NodeStates;
@@ -71,6 +72,8 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
       refusal(node)
           .or(stranded::excess)
           .ifPresent(why -> refusals.add(NodeNames.of(node) + ": " + why));
+      // A warning about data is never left out.
+      warnings.addAll(DiskWarnings.of(state, List.of(Reboots.drain(node, now))));
       interruptions.addAll(interruptions(state, node, stranded));
     }
     if (!refusals.isEmpty()) {

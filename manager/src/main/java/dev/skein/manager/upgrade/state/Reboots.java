@@ -3,9 +3,12 @@ package dev.skein.manager.upgrade.state;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMute;
+import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Reboot;
 import dev.skein.proto.v1.RebootState;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
@@ -14,6 +17,9 @@ import java.util.List;
 
 /// Reads the reboot's status from the replicated state.
 public final class Reboots {
+  /// A drain ignores the budgets after its deadline, so the reboot's timeout must come first.
+  public static final Duration DRAIN_DEADLINE = Duration.ofDays(1);
+
   /// A route's errors are a problem for this long after the last one.
   private static final Duration AFTERMATH = Duration.ofMinutes(5);
 
@@ -28,6 +34,16 @@ public final class Reboots {
   public static boolean isRunning(Reboot reboot) {
     return reboot.getStateValue() > 0
         && reboot.getStateValue() < RebootState.REBOOT_STATE_COMPLETED_VALUE;
+  }
+
+  /// Returns the change that drains a node for its reboot.
+  public static Change drain(Node node, Instant now) {
+    var drained = node.toBuilder().setDrainStartedAt(Times.timestamp(now));
+    drained
+        .getSpecBuilder()
+        .setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN)
+        .setDrainDeadline(Times.proto(DRAIN_DEADLINE));
+    return ChangeSets.update(drained.build());
   }
 
   /// Whether the quorum needs each of the managers.

@@ -11,6 +11,9 @@
 ///    conflicts with a user's newer request.
 /// 4. `OrphanedServices` keeps a service that has left the file from running beside its successor.
 ///
+/// `ExpiringStacks` removes a stack at its expiry. If its volumes go too, the `Stack` stays until
+/// `StackVolumeSweeper` has had the nodes set aside all that `StackVolumes` finds.
+///
 /// A stop or a start keeps its progress in the services alone: the client repeats one request, and
 /// `StopStartSteps` takes the steps that are due. `StackRuns` creates the job of `stack run`
 /// together with its only task. The task starts once the client has attached, and the job is

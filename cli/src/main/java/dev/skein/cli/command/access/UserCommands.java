@@ -41,7 +41,10 @@ public final class UserCommands {
   private static final Flag ROLE =
       Flag.choice("role", "What the user may do", "viewer", "deployer", "admin");
   private static final Flag STACK =
-      Flag.list("stack", "list", "A stack that a deployer manages, or that a viewer is limited to");
+      Flag.list(
+          "stack",
+          "list",
+          "A stack that a deployer manages or a viewer sees, or a pattern like 'pr-*'");
   private static final Flag SHARE =
       Flag.list("share", "list", "KIND:NAME that a deployer's services may use: a " + KINDS)
           .reading(UserCommands::share);

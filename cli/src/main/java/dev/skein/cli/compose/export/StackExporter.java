@@ -164,6 +164,10 @@ public final class StackExporter {
     var image = container.text("Image");
     var implied = task.has("VM") ? RuntimeKind.VM : RuntimeKind.DEFAULT;
     var runtime = task.without("Runtime", implied.id()).text("Runtime");
+    if (runtime.isEmpty() && !TemplateRuntime.ofImage(image).hasImage()) {
+      // Answers in Docker's format name a process only by its placeholder image.
+      runtime = TemplateRuntime.ofImage(image).id();
+    }
     // With the key `runtime`, a service is in no default network.
     var byImage =
         !task.each("Networks").isEmpty() && TemplateRuntime.ofImage(image).id().equals(runtime);

@@ -75,6 +75,23 @@ class StackExporterTest {
   }
 
   @Test
+  void aProcessThatOnlyItsImageNamesIsExportedAsAProcess(@TempDir Path project) throws IOException {
+    var original =
+        convert(
+            project, "{name: shop, services: {web: {command: [w], x-skein: {runtime: process}}}}");
+    var answered = original.toBuilder();
+    var task = answered.getServicesBuilder(0).getSpecBuilder().getTaskTemplateBuilder();
+    task.clearRuntime().getContainerSpecBuilder().setImage("skein/process");
+    serve(answered.build());
+
+    var export = cli.run("stack", "export", "shop");
+
+    assertThat(export.err()).isEmpty();
+    assertThat(export.out()).contains("runtime: process").doesNotContain("network_mode");
+    assertThat(convert(project, export.out())).isEqualTo(original);
+  }
+
+  @Test
   void anExportConvertsToTheSameStackWithoutItsSecrets(@TempDir Path top) throws IOException {
     var project = top.resolve("project");
     Files.writeString(

@@ -44,6 +44,10 @@ final class SharedClusterStoryTest {
   @Order(50)
   final class Logs extends LogsStory {}
 
+  @Nested
+  @Order(60)
+  final class Offers extends OffersStory {}
+
   /// Last, because it removes nodes.
   @Nested
   @Order(99)

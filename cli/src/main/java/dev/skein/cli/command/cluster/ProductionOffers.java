@@ -57,7 +57,7 @@ public final class ProductionOffers {
   public static void offer(CommandContext context) {
     try (var client = context.client()) {
       new ProductionOffers(context, client).offerAll();
-    } catch (IOException | UsageException e) {
+    } catch (IOException | RuntimeException e) {
       context.warn("cannot tell what the cluster lacks for production: " + e.getMessage());
     }
   }

@@ -154,7 +154,9 @@ public final class Firewall {
         var name =
             String.join(" ", text(chain, "family"), text(chain, "table"), text(chain, "name"));
         var closed = text(chain, "policy").equals("drop") || name.equals(FIREWALLD + hook);
-        if (name.matches("(ip6?|inet)( [\\w.-]+){2}") && (closed || !closedOnly)) {
+        // Only IPv4 is forwarded.
+        var families = hook.equals(INPUT) ? "(ip|ip6|inet)" : "(ip|inet)";
+        if (name.matches(families + "( [\\w.-]+){2}") && (closed || !closedOnly)) {
           chains.add(name);
         }
       }

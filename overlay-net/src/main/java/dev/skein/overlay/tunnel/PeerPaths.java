@@ -115,8 +115,7 @@ final class PeerPaths implements Closeable {
       if (relay.isPresent() && direct != null) {
         relay.get().addresses().addAll(direct.addresses());
         // The keepalives go on trying the direct way.
-        wanted.put(
-            entry.key, new Peer(Set.of(), entry.endpoint, entry.peer.getDown() ? 0 : KEEPALIVE));
+        wanted.put(entry.key, new Peer(Set.of(), entry.endpoint, KEEPALIVE));
       }
     }
     return wanted;
@@ -203,6 +202,12 @@ final class PeerPaths implements Closeable {
   /// Tells all peers that this node changes to its next key, or greets them with that key.
   void announceNewKey() {
     probed().forEach(entry -> probes.announceNewKey(entry.probed.orElseThrow()));
+  }
+
+  /// Whether a peer has announced a key that it does not use yet.
+  boolean awaitsKey() {
+    return entries.values().stream()
+        .anyMatch(entry -> !key(entry.peer.getNextKey()).orElse(entry.key).equals(entry.key));
   }
 
   /// The MTU of each peer's addresses, as [TunnelRoutes#lead] takes it.

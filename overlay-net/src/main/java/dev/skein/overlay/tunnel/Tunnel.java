@@ -174,17 +174,17 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
 
   @Override
   public void settle() throws IOException {
-    if (table.isOn()) {
-      synchronized (this) {
-        if (table.equals(stored)) {
-          seal(stored, false);
-        } else {
-          converge();
-        }
-        var failed = errors.all();
-        if (failed.containsKey(RULES) || failed.containsKey(ROUTES)) {
-          throw new IOException("this node can't encrypt its traffic: " + error());
-        }
+    if (!table.isOn()) {
+      return;
+    }
+    synchronized (this) {
+      if (!closed && stored.isOn() && table.equals(stored)) {
+        seal(stored, false);
+      } else {
+        converge();
+      }
+      if (errors.all().containsKey(RULES) || errors.all().containsKey(ROUTES)) {
+        throw new IOException("this node can't encrypt its traffic: " + error());
       }
     }
   }
@@ -214,10 +214,8 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     if (closed || (wanted.isOff() && errors.attempt("tunnel's removal", this::turnOff))) {
       return Long.MAX_VALUE;
     }
-    var next =
-        report == null
-            ? NodeTunnel.newBuilder()
-            : NodeTunnel.newBuilder().setPhase(report.getPhase());
+    var next = NodeTunnel.newBuilder();
+    report().ifPresent(last -> next.setPhase(last.getPhase()));
     var repair = paths == null || now - repairAt >= 0;
     if (repair) {
       repairAt = now + NodeNetworks.REPAIR_PERIOD.toNanos();
@@ -236,7 +234,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     keys.describe(next);
     Optional.ofNullable(paths).ifPresent(all -> all.describe(next, wanted, now));
     publish(next.setError(error()).build());
-    return now - hurryUntil < 0 ? HURRY.toNanos() : idleNanos;
+    return now - hurryUntil < 0 && paths != null && paths.awaitsKey() ? HURRY.toNanos() : idleNanos;
   }
 
   private String error() {
@@ -247,6 +245,8 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     if (!report().equals(Optional.ofNullable(next))) {
       report = next;
       listener.run();
+      // The rules depend on the reported MTU.
+      wake();
     }
   }
 

@@ -8,6 +8,8 @@ import dev.skein.overlay.wiring.IpArguments;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -149,24 +151,14 @@ final class TunnelRoutes {
     return own.stream().filter(from -> from.getClass() == to.getClass()).findFirst();
   }
 
-  /// Removes the rules and the routes that don't go with the link.
+  /// Removes all rules and routes.
   void remove() throws IOException {
     forget();
-    for (var family : List.of("-4", "-6")) {
-      // A kernel without IPv6 lists no such rules.
-      if (host.run("ip", "-json", family, "address", "show", "lo").contains("inet")) {
-        var past = LINGER.toNanos();
-        var rules = listRules(family);
-        rules.forEach(name -> unwantedSince.put(family + name, 0L));
-        change("rule", family, Map.of(), rules, past);
-      }
+    host.ip(List.of("rule flush" + OURS, "route flush table all" + OURS));
+    if (host.call(() -> Files.exists(Path.of("/proc/sys/net/ipv6")))) {
+      host.feed(
+          "rule flush%1$s\nroute flush table all%1$s\n".formatted(OURS), "ip", "-6", "-batch", "-");
     }
-    host.ip(
-        UNREACHABLE
-            .matcher(listRoutes())
-            .results()
-            .map(match -> "route delete " + unreachable(IpArguments.address(match.group(1))))
-            .toList());
     unwantedSince.clear();
   }
 

@@ -6,10 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
+import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +24,34 @@ class HostTaskNetworkTest {
   private final InetAddress address = InetAddress.ofLiteral("127.83.1.1");
 
   private final HostTaskNetwork network = network(1);
+
+  @Test
+  void aTaskGetsItsPortsOnlyOnceTheGuardHasClosedThem() throws NetworkRejection {
+    var guarded = new ArrayList<PortConfig>();
+    var guardedNetwork = network(1);
+    guardedNetwork.guardWith(
+        new HostTaskNetwork.Guard() {
+          @Override
+          public void assigned(List<PortConfig> ports) {
+            guarded.clear();
+            guarded.addAll(ports);
+          }
+
+          @Override
+          public void settle() throws IOException {
+            if (guarded.size() > 1) {
+              throw new IOException("nft failed");
+            }
+          }
+        });
+    var assigned = ingress(80, Protocol.PROTOCOL_TCP);
+
+    var first = attach(guardedNetwork, "a", List.of(assigned, host(81, Protocol.PROTOCOL_TCP, 0)));
+
+    assertThatThrownBy(() -> attach(guardedNetwork, "b", List.of(assigned)))
+        .hasMessage("nft failed");
+    assertThat(guarded).containsExactly(first.ports().getFirst());
+  }
 
   private HostTaskNetwork network(long seed) {
     return new HostTaskNetwork(address, false, new Random(seed), port -> false);

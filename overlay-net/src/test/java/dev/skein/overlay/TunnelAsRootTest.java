@@ -166,6 +166,16 @@ class TunnelAsRootTest {
     assertThat(longest[0]).isLessThan(4_000_000_000L);
     exchange(socket, 1_000);
 
+    // After a reboot the stored table is in effect before any manager speaks.
+    first.tunnel.close();
+    first.place.host().ip(List.of("link delete " + first.link()));
+    first.place.host().run("ip", "-6", "rule", "flush", "protocol", "83");
+    first.place.host().nft("flush ruleset");
+    first.restart();
+    send(first.place.host(), "2001:db8::2", 20_000);
+    assertThat(first.report().getPhase()).isEqualTo(TunnelPhase.TUNNEL_PHASE_ON);
+    ends.await("the new key", () -> echoes(first.place.host(), "2001:db8::2", 20_000, 100));
+
     ends.remove(second);
     await("no peer", () -> first.place.host().run("wg", "show", first.link(), "peers").isBlank());
     send(first.place.host(), "2001:db8::2", 20_000);
@@ -185,6 +195,8 @@ class TunnelAsRootTest {
         "table ip narrow { chain forward { type filter hook forward priority 0; meta length > 1400"
             + " drop; }; }");
     echo(right.place.host(), 20_000);
+    ends.await("the keys", () -> left.report().getMtu() > 0 && right.report().getMtu() > 0);
+    List.of(left, right).forEach(End::repair);
     ends.turnOn();
     ends.await("the MTU", () -> left.report().getMtu() == 1312 && right.report().getMtu() == 1312);
     countMarkers();

@@ -2,10 +2,10 @@ package dev.skein.overlay.tunnel;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import dev.skein.proto.v1.TunnelPeer;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelUpdate;
-import com.google.protobuf.ByteString;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.Set;
@@ -16,16 +16,24 @@ class TunnelTableTest {
   @Test
   void changesAddUpAndTheWholeTableRestoresThem() {
     var table = table(node("a").build(), node("b").build());
-    var next = table.with(table.whole().toBuilder().clearPeers().addPeers(node("c")).addRemovedPeers("a").build());
+    var next =
+        table.with(
+            table.whole().toBuilder()
+                .clearPeers()
+                .addPeers(node("c"))
+                .addRemovedPeers("a")
+                .build());
 
     assertThat(next.nodes()).containsOnlyKeys("b", "c");
     assertThat(TunnelTable.OFF.with(next.whole())).isEqualTo(next);
-    assertThat(next.with(TunnelUpdate.newBuilder().setComplete(true).build())).isEqualTo(TunnelTable.OFF);
+    assertThat(next.with(TunnelUpdate.newBuilder().setComplete(true).build()))
+        .isEqualTo(TunnelTable.OFF);
   }
 
   @Test
   void aPeerIsSoughtWhereTheLeaderSeesItUnlessBothAreBehindTheSameNat() {
-    var home = node("home").addAddrs("10.0.0.1").addAddrs("10.1.0.1").setSeenAddr("192.0.2.1").build();
+    var home =
+        node("home").addAddrs("10.0.0.1").addAddrs("10.1.0.1").setSeenAddr("192.0.2.1").build();
     var neighbour = node("neighbour").setSeenAddr("192.0.2.1").build();
     var cloud = node("cloud").addAddrs("192.0.2.9").build();
     var table = table(home, neighbour, cloud);
@@ -37,9 +45,13 @@ class TunnelTableTest {
 
   @Test
   void onlyUnicastLiteralsAreAddresses() {
-    var odd = node("odd").addAllAddrs(List.of("127.0.0.1", "0.0.0.0", "224.0.0.1", "a b", "fe80::1%eth0", "192.0.2.1"));
+    var odd =
+        node("odd")
+            .addAllAddrs(
+                List.of("127.0.0.1", "0.0.0.0", "224.0.0.1", "a b", "fe80::1%eth0", "192.0.2.1"));
 
-    assertThat(TunnelTable.addresses(odd.build())).containsExactly(InetAddress.ofLiteral("192.0.2.1"));
+    assertThat(TunnelTable.addresses(odd.build()))
+        .containsExactly(InetAddress.ofLiteral("192.0.2.1"));
   }
 
   @Test
@@ -48,7 +60,12 @@ class TunnelTableTest {
     var right = node("right").build();
     var chosen = node("m3").setManager(true).build();
     var table =
-        table(left, right, node("m1").setManager(true).setDown(true).build(), node("m2").setManager(true).build(), chosen);
+        table(
+            left,
+            right,
+            node("m1").setManager(true).setDown(true).build(),
+            node("m2").setManager(true).build(),
+            chosen);
 
     assertThat(table.relay(left, right)).contains(chosen);
     assertThat(table.relay(right, left)).contains(chosen);
@@ -58,10 +75,13 @@ class TunnelTableTest {
   @Test
   void anRpcPortInsideTheTasksRangeStaysBesideTheTunnel() {
     var rpc = new Tunnel.RpcPorts(23_770, Set.of(23_770));
-    var traffic = new TunnelTraffic(table(), "skw0", List.of(), List.of(), rpc, 0, Set.of(8080, 25_000), Set.of());
+    var traffic =
+        new TunnelTraffic(
+            table(), "skw0", List.of(), List.of(), rpc, 0, Set.of(8080, 25_000), Set.of());
 
     assertThat(traffic.rules(true).stream().map(rule -> rule.priority() + " " + rule.key()))
-        .containsSubsequence("95 dport 23770", "95 sport 23770", "97 dport 20000-29999", "97 dport 8080")
+        .containsSubsequence(
+            "95 dport 23770", "95 sport 23770", "97 dport 20000-29999", "97 dport 8080")
         .doesNotContain("97 dport 25000");
   }
 

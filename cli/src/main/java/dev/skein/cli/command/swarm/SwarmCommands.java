@@ -209,6 +209,7 @@ public final class SwarmCommands {
             DATA_ADDRESS,
             LISTEN,
             AVAILABILITY,
+            Flag.bool("behind-nat", "Only the encrypted tunnel leads to the advertised address"),
             EPHEMERAL,
             EPHEMERAL_AFTER)
         .examples("skein swarm join --token SWMTKN-1-… 192.168.99.100:2377")
@@ -226,6 +227,7 @@ public final class SwarmCommands {
     useLocalAddress(context, arguments, request, UserText.pasted(arguments.argument(0)));
     Json.set(request, "RemoteAddrs", arguments.positional());
     request.addProperty("JoinToken", token);
+    arguments.copy("behind-nat", request, "BehindNAT");
     addEphemeral(request, arguments);
     client.post("/swarm/join", request);
     boolean manager = Json.flag(client.object("/info"), "Swarm.ControlAvailable");

@@ -5,6 +5,8 @@ import dev.skein.model.NumericAddress;
 import dev.skein.model.Routes;
 import dev.skein.model.UserText;
 import dev.skein.state.ClusterState;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -22,6 +24,26 @@ final class AcmeErrorText {
   /// Matches the address that the CA tried, as Pebble and Let's Encrypt report it.
   private static final Pattern TRIED =
       Pattern.compile("(?<=dial tcp \\[?)[\\da-f.:]+(?=]?:\\d+: )|\\S+(?=: (Fetching|Invalid) )");
+
+  /// Pairs of what Let's Encrypt says and what it means, for the causes that an error's type does
+  /// not tell apart. The first that matches counts.
+  private static final List<Map.Entry<String, String>> CAUSES =
+      List.of(
+          Map.entry(
+              "DNS problem: looking up \\w+ for \\S+: DNSSEC: ",
+              "the name's DNSSEC signatures are invalid; mend them, or remove the domain's DS"
+                  + " record at its registrar"),
+          Map.entry(
+              "^During secondary validation: (?!While processing CAA for \\S+ CAA record)",
+              "the CA's check passed from one place and failed from others; let all countries reach"
+                  + " port 80 and the name servers, and allow a new DNS record time to spread"),
+          Map.entry(
+              "DNS problem: [^;]*looking up CAA for ",
+              "the name servers fail when the CA asks for CAA records; they must answer, even if"
+                  + " there is no such record"),
+          Map.entry(
+              "DNS problem: (?!NXDOMAIN)",
+              "the name servers fail or don't answer; check the domain's NS records and DNSSEC"));
 
   private AcmeErrorText() {}
 
@@ -46,6 +68,11 @@ final class AcmeErrorText {
 
   private static String refusal(AcmeFailure failure, String detail, ClusterState state) {
     var checked = failure.kind == AcmeFailure.Kind.INVALID;
+    for (var cause : CAUSES) {
+      if (Pattern.compile(cause.getKey()).matcher(failure.detail).find()) {
+        return cause.getValue();
+      }
+    }
     return switch (failure.type) {
       case "caa" -> "a CAA record in the DNS forbids this CA to issue for the name";
       case "rejectedIdentifier", "unsupportedIdentifier" -> "the CA refused the name";

@@ -15,6 +15,8 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class AcmeOrderStepsTest {
   private static final String HOST = "shop.example.com";
@@ -206,11 +208,38 @@ class AcmeOrderStepsTest {
     assertIssued(world, HOST, 1, "with a new account");
   }
 
+  /// The texts follow the formats in Boulder's `va` and `bdns`.
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '"',
+      textBlock =
+          """
+          connection | 192.0.2.1: Fetching http://a.test/: Timeout during connect (likely firewall problem) | port 80 is closed
+          connection | During secondary validation: 192.0.2.1: Fetching http://a.test/: Timeout during connect (likely firewall problem) | let all countries reach
+          unauthorized | During secondary validation: 192.0.2.1: Invalid response from http://a.test/: 403 | let all countries reach
+          dns | During secondary validation: DNS problem: query timed out looking up A for a.test | let all countries reach
+          dns | DNS problem: looking up A for a.test: DNSSEC: DNSKEY Missing; DNS problem: looking up AAAA for a.test: DNSSEC: Bogus | DNSSEC signatures are invalid
+          dns | While processing CAA for a.test: DNS problem: looking up CAA for test: DNSSEC: Signature Expired | DNSSEC signatures are invalid
+          dns | While processing CAA for a.test: DNS problem: SERVFAIL looking up CAA for test - the domain's nameservers may be malfunctioning | asks for CAA records
+          caa | rechecking caa: While processing CAA for a.test: DNS problem: query timed out looking up CAA for a.test | asks for CAA records
+          caa | While processing CAA for a.test: CAA record for test prevents issuance | a CAA record in the DNS forbids
+          caa | During secondary validation: While processing CAA for a.test: CAA record for test prevents issuance | a CAA record in the DNS forbids
+          dns | DNS problem: SERVFAIL looking up A for a.test - the domain's nameservers may be malfunctioning; no valid AAAA records found for a.test | the name servers fail or
+          dns | DNS problem: NXDOMAIN looking up A for dnssec.test - check that a DNS record exists for this domain | has no address
+          dns | no valid A records found for a.test; no valid AAAA records found for a.test | has no address
+          """)
+  void theErrorsOfLetsEncryptAreToldApart(String type, String detail, String cause) {
+    var words =
+        AcmeErrorText.words(new AcmeFailure(Kind.INVALID, detail, type, null), world.state());
+    assertThat(words).contains(cause).endsWith("(" + detail + ")");
+  }
+
   @Test
   void theAddressThatWasTriedIsNamed() {
     for (var detail :
         List.of(
-            "During secondary validation: 2001:db8::1: Fetching http://a/: Connection refused",
+            "2001:db8::1: Fetching http://a/: Connection refused",
             "2001:db8::1: Invalid response from http://a/: 404",
             "Get http://a/: dial tcp [2001:db8::1]:80: connect: connection refused")) {
       var failure = new AcmeFailure(Kind.INVALID, detail, "connection", null);

@@ -120,8 +120,15 @@ final class VolumeCopyTest {
     }
   }
 
-  @Test
-  void everythingAboutFilesSurvives() throws Exception {
+  /// A label on the staging directory is how a node with SELinux looks.
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void everythingAboutFilesSurvives(boolean hasSelinux) throws Exception {
+    if (hasSelinux) {
+      python(staging, "os.setxattr('.', 'security.selinux', b'target')");
+    } else {
+      change("os.setxattr('.', 'security.selinux', b'data')");
+    }
     change(
         """
         os.makedirs('d/e')
@@ -145,6 +152,8 @@ final class VolumeCopyTest {
         os.setxattr('d', 'system.posix_acl_access', acl)
         os.setxattr('.', 'system.posix_acl_default', acl)
         os.setxattr('.', 'user.top', b'\\0')
+        os.setxattr('.', 'user.a/system.b', b'c')
+        os.setxattr('.', 'user.a/security.selinux', b'c')
         os.chown('.', 999, 999)
         """);
     pull(VOLUME_JOB_PHASE_COPYING);
@@ -165,6 +174,22 @@ final class VolumeCopyTest {
     assertThat(python(copy(), "print(os.stat('holes').st_blocks < 2048)")).contains("True");
     assertThat(staging.resolve("v/volume")).hasContent("record");
     assertThat(staging.resolve("v/seal")).doesNotExist();
+  }
+
+  @Test
+  void aTargetWithSelinuxKeepsItsOwnLabels() throws Exception {
+    python(staging, "os.setxattr('.', 'security.selinux', b'target')");
+    change("put('bare', b'1'); put('other', b'2'); os.setxattr('other', 'security.selinux', b'x')");
+    pull(VOLUME_JOB_PHASE_COPYING);
+    assertThat(python(copy(), "print(os.listxattr('other'))")).isEqualTo("[]\n");
+    python(copy(), "for name in os.listdir(): os.setxattr(name, 'security.selinux', b'target')");
+
+    pull(VOLUME_JOB_PHASE_FINISHING);
+
+    assertThat(
+            python(
+                copy(), "for name in os.listdir(): print(os.getxattr(name, 'security.selinux'))"))
+        .isEqualTo("b'target'\n".repeat(2));
   }
 
   @Test

@@ -74,6 +74,7 @@ public final class LocalVolumeCopy {
     copyLarge(volume, changes.large, watch);
     var command = new ArrayList<>(List.of(Rsync.program(), "-rlptgoDHAXX", "--numeric-ids"));
     command.addAll(List.of("--delete", "--sparse", "--modify-window=-1"));
+    command.addAll(Rsync.labelFilters(notes));
     // Rsync can't begin in a view that is attached nowhere.
     VolumeStaging.PARTS.stream()
         .map(volume.toAbsolutePath()::resolve)

@@ -1,11 +1,13 @@
 package dev.skein.worker.volume.copy;
 
+import dev.skein.host.file.SelinuxLabel;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
@@ -45,6 +47,15 @@ final class Rsync {
       options.add("--compress");
     }
     return options;
+  }
+
+  /// The options that leave SELinux's labels to a node that assigns them in `directory`. A receiver
+  /// passes them on to the sender. Any such filter replaces rsync's own exclusion of `system.*`,
+  /// where the ACLs are, which `-A` copies.
+  static List<String> labelFilters(Path directory) {
+    return isRoot() && SelinuxLabel.isAssignedIn(directory)
+        ? List.of("--filter=-x /" + SelinuxLabel.ATTRIBUTE, "--filter=-x /system.**")
+        : List.of();
   }
 
   /// A command that neither the daemon's variables nor a user's `~/.popt` can change.

@@ -125,6 +125,7 @@ final class RsyncReceiver {
     // With `--super`, rsync fails if it can't keep an owner. The window compares nanoseconds.
     words.addAll(List.of("--super", "--modify-window=-1", "--delete", "--no-human-readable"));
     words.addAll(writing());
+    words.addAll(Rsync.labelFilters(staging));
     if (!skipped.isEmpty()) {
       var rules = skipped.stream().map(name -> "/" + name).toList();
       words.add("--exclude-from=" + Files.write(staging.resolve(".copy-skipped"), rules));

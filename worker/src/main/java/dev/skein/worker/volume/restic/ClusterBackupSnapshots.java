@@ -152,6 +152,7 @@ public final class ClusterBackupSnapshots implements AutoCloseable {
   public void restore(SavedImage image, Collection<String> digests, Path blobs)
       throws IOException, InterruptedException {
     var arguments = new ArrayList<>(List.of("restore", "--no-lock", "--target=" + blobs));
+    arguments.addAll(restic.labelFlags(blobs));
     digests.forEach(digest -> arguments.add("--include=/" + digest.replace("sha256:", "")));
     arguments.addAll(List.of("--", image.id));
     run(blobs, arguments);

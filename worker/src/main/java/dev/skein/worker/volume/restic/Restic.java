@@ -2,6 +2,7 @@ package dev.skein.worker.volume.restic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.host.file.SelinuxLabel;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.process.Programs;
 import dev.skein.model.RepositoryCheck;
@@ -163,6 +164,21 @@ final class Restic implements AutoCloseable {
       }
       throw e;
     }
+  }
+
+  /// The flags of `restore` that leave SELinux's labels to a node that assigns them in `target`.
+  /// restic has them from 0.18 on; see [ResticProcess] for 0.17.
+  List<String> labelFlags(Path target) throws IOException, InterruptedException {
+    return SelinuxLabel.isAssignedIn(target) && restoreHas("--exclude-xattr")
+        ? List.of("--exclude-xattr=" + SelinuxLabel.ATTRIBUTE)
+        : List.of();
+  }
+
+  /// Whether this version's `restore` has a flag.
+  boolean restoreHas(String flag) throws IOException, InterruptedException {
+    Function<BufferedReader, Long> reader =
+        out -> out.lines().filter(it -> it.contains(flag)).count();
+    return run(cache, List.of("restore", "--help"), reader, _ -> {}).output() > 0;
   }
 
   /// Reports progress.

@@ -173,7 +173,7 @@ public final class ResticBackups implements BackupEngine {
       var isWhole = job.getPathsCount() == 0;
       var sizes = isWhole ? sizes(restic, job, "restore-size") : List.of(sizeOfPaths(restic, job));
       var total = sum(sizes);
-      var makesHoles = restic.text(List.of("restore", "--help")).contains("--sparse");
+      var makesHoles = restic.restoreHas("--sparse");
       var disk = Files.getFileStore(staging);
       var free = disk.getUsableSpace();
       var tooLarge =
@@ -192,6 +192,7 @@ public final class ResticBackups implements BackupEngine {
             }
           };
       var flags = new ArrayList<>(makesHoles ? List.of("--sparse") : List.<String>of());
+      flags.addAll(restic.labelFlags(staging));
       for (var path : job.getPathsList()) {
         flags.add("--include=/_data/" + path.replaceAll(SPECIAL, "?"));
       }

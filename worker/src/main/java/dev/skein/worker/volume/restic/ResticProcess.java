@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -55,6 +56,11 @@ final class ResticProcess {
           Map.entry(
               "dial tcp|net/http: .*timeout|ssh: (connect|Could not)",
               "the server can't be reached"));
+
+  /// restic 0.17 tries to remove the labels that SELinux gives to restored files, and can't be told
+  /// not to. It restores everything else, and ends with the number of its errors.
+  private static final Pattern LABEL_STAYS =
+      Pattern.compile("ignoring error for .*: xattr\\.LRemove .* security\\.selinux: [a-z ]+");
 
   /// Another run has a lock that excludes this one.
   static final class Locked extends IOException {
@@ -93,6 +99,7 @@ final class ResticProcess {
   private volatile String unread = "";
   private volatile boolean vanished;
   private volatile boolean hopeless;
+  private final AtomicLong labelsLeft = new AtomicLong();
 
   /// @param silence hears every second whether the server has been silent for a while
   ResticProcess(ProcessBuilder builder, Path sshLog, String server, Consumer<Boolean> silence)
@@ -134,7 +141,8 @@ final class ResticProcess {
       }
       // ssh shares the pipe, and may outlive restic.
       errors.completeOnTimeout(true, 5, TimeUnit.SECONDS).join();
-      var code = process.exitValue();
+      var onlyLabels = said.contains("Fatal: There were " + labelsLeft + " errors");
+      var code = onlyLabels ? 0 : process.exitValue();
       if (code != 0 && !(isBackup && code == INCOMPLETE)) {
         throw failure("restic has failed with exit code " + code);
       }
@@ -159,6 +167,10 @@ final class ResticProcess {
   }
 
   private void hear(String whole) {
+    if (LABEL_STAYS.matcher(whole).matches()) {
+      labelsLeft.incrementAndGet();
+      return;
+    }
     var line = UserText.oneLine(whole.substring(0, Math.min(whole.length(), 400)).strip());
     if (line.startsWith("error:") && whole.endsWith("no such file or directory")) {
       vanished = true;

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.file.SelinuxLabel;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.process.Signal;
 import dev.skein.model.Sha256;
@@ -130,6 +131,37 @@ class ResticBackupsTest {
     assertThat((byte[]) Files.getAttribute(copy.resolve("tool"), "user:colour"))
         .containsExactly(1, 2);
     assertThat(copy.resolveSibling("volume")).hasContent("tags");
+  }
+
+  /// Under SELinux, restored files get a label that restic may not remove. Here a directory has one
+  /// beforehand, and restic lacks the capability.
+  @Test
+  void labelsOfSelinuxFailNoRestore() throws Exception {
+    var data = lab.data("labelled");
+    Files.setAttribute(
+        Files.writeString(data.resolve("file"), "one"), "user:colour", new byte[] {1});
+    var snapshot = lab.backUp(lab.stopped("labelled")).getSnapshots(0);
+    var staging = directory.resolve("staging");
+    var copy = Files.createDirectories(staging.resolve("copy/_data"));
+    for (var labelled : List.of(staging, copy)) {
+      Libc.call("setxattr", labelled, SelinuxLabel.ATTRIBUTE, "own", 3, 0);
+    }
+
+    var order = VolumeOrder.newBuilder().setRepository(lab.access);
+    order.getJobBuilder().addVolumes("copy").addSnapshots(snapshot);
+    lab.backups.restore(order.build(), staging, _ -> {});
+
+    assertThat(SelinuxLabel.isAssignedIn(copy)).isTrue();
+    assertThat((byte[]) Files.getAttribute(copy.resolve("file"), "user:colour")).containsExactly(1);
+
+    // Without the flag, restic 0.18 does what 0.17 does.
+    Files.delete(copy.resolve("file"));
+    var script =
+        "exec setpriv --bounding-set=-sys_admin restic restore --target=. " + snapshot.getId();
+    var restic = lab.shell(staging.resolve("copy"), script).redirectErrorStream(false);
+    new ResticProcess(restic, Path.of("/dev/null"), "", _ -> {})
+        .await(out -> out.lines().count(), Duration.ofMinutes(1), _ -> {});
+    assertThat(copy.resolve("file")).hasContent("one");
   }
 
   @Test
@@ -337,8 +369,8 @@ class ResticBackupsTest {
     var good = lab.backUp(lab.stopped("deep")).getSnapshotsList();
     var other = lab.shell(directory, "exec restic backup --stdin").start();
     try {
-      // Even root can't read a path that is this long.
-      lab.run(data, "mkdir -p $(for i in $(seq 20); do printf '%0250d/' 0; done)");
+      // Even root can't read a path that is this long. Only GNU's mkdir makes it.
+      lab.run(data, "/usr/bin/mkdir -p $(for i in $(seq 20); do printf '%0250d/' 0; done)");
       ContainerLab.await(() -> lab.run(directory, "ls 're po/locks'").length() > 1);
       assertThatThrownBy(() -> lab.backUp(lab.stopped("deep")))
           .hasMessageContaining("volume deep can be read only in part");

@@ -14,6 +14,7 @@ import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.FailureAction;
@@ -126,6 +127,16 @@ final class ProblemFinderTest {
         world.work();
       }
     }
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"TASK_STATE_STARTING", "TASK_STATE_RUNNING"})
+  void aHealthCheckThatCannotRunIsAProblemAtOnce(TaskState state) {
+    world.create(replicated("erp", 1)).workExcept(_ -> true);
+    world.report(world.slot("erp", 1), state, TaskStates.UNCHECKED + "allow it");
+
+    assertThat(ids()).containsExactly("replicas-failing/erp");
+    assertThat(problems().getFirst().getCause()).endsWith("the health check can't run: allow it.");
   }
 
   @Test

@@ -106,9 +106,12 @@ final class PreparedVm {
       throws IOException, RuntimeRejection {
     var hardware = hardware();
     var command = new QemuCommand(spec.id(), hardware, node.getAccelerator());
-    open(files, hardware, seed);
+    open(files, hardware);
     if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {
-      command.firmware(Qemu.UEFI_CODE);
+      command.firmware(files.variables(root(), hardware.getMachineType()).code());
+    }
+    if (seed.length > 0) {
+      files.seed(seed);
     }
     for (var drive : files.drives()) {
       command.drive(drive);
@@ -160,8 +163,7 @@ final class PreparedVm {
     return new RunningVm(directory, note, process, processes);
   }
 
-  private void open(VmDiskFiles files, VmSpec hardware, byte[] seed)
-      throws IOException, RuntimeRejection {
+  private void open(VmDiskFiles files, VmSpec hardware) throws IOException, RuntimeRejection {
     var root = root();
     var pins =
         new VmDiskFiles.Pins(
@@ -181,12 +183,6 @@ final class PreparedVm {
         var bytes = mount.getVolumeOptions().getDiskBytes();
         files.data(place.getValue(), index++, serial, bytes, mount.getReadOnly());
       }
-    }
-    if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {
-      files.variables(root, Qemu.UEFI_VARIABLES);
-    }
-    if (seed.length > 0) {
-      files.seed(seed);
     }
   }
 

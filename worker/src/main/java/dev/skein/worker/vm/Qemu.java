@@ -25,6 +25,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -38,8 +40,9 @@ final class Qemu {
   private static final int MACHINE_TYPES_MAX = 128;
   private static final int CPU_MODELS_MAX = 256;
 
-  static final Path UEFI_CODE = Path.of("/usr/share/OVMF/OVMF_CODE_4M.fd");
-  static final Path UEFI_VARIABLES = Path.of("/usr/share/OVMF/OVMF_VARS_4M.fd");
+  /// A type with a version, such as `pc-q35-7.2`, or RHEL's `pc-q35-rhel9.6.0`.
+  private static final Pattern MACHINE_TYPE =
+      Pattern.compile("pc-(?:q35|i440fx)-(?:rhel)?([0-9]{1,3})\\.([0-9]{1,3})(?:\\.0)?");
 
   /// Firmware that tells hardware virtualization from a KVM that interprets the guest's kernel, as
   /// some nested hypervisors do: that runs a few instructions well, but boots no system in useful
@@ -83,6 +86,7 @@ final class Qemu {
       throw new IOException("virtual machines need a node with an x86-64 processor");
     }
     return Programs.find(PROGRAM, "/usr/local/bin:/usr/bin")
+        .or(() -> Programs.find("qemu-kvm", "/usr/libexec"))
         .orElseThrow(() -> new IOException("QEMU is missing: install the package qemu-system-x86"));
   }
 
@@ -102,9 +106,7 @@ final class Qemu {
             "KVM does not work on this node: enable hardware virtualization, or start the daemon"
                 + " with --allow-emulation");
       }
-      return found.toBuilder()
-          .setUefi(Files.exists(UEFI_CODE) && Files.exists(UEFI_VARIABLES))
-          .build();
+      return found.toBuilder().setUefi(!UefiFirmware.installed().isEmpty()).build();
     } catch (CompletionException e) {
       throw new IOException("QEMU does not work: " + e.getMessage(), e);
     }
@@ -167,7 +169,7 @@ final class Qemu {
     // The processor begins at 0xfff0, which jumps to 0xff00.
     firmware.put(0xff00, HexFormat.of().parseHex(TRIAL));
     firmware.put(0xfff0, HexFormat.of().parseHex("e90dff"));
-    var command = bare(program, accelerator, "pc");
+    var command = bare(program, accelerator, "q35");
     command.addAll(List.of("-m", "16", "-no-reboot", "-device", "isa-debug-exit,iobase=0xf4"));
     command.addAll(
         List.of("-bios", Files.write(scratch.resolve("bios"), firmware.array()).toString()));
@@ -204,10 +206,7 @@ final class Qemu {
       }
     }
     var version = answers.getAsJsonObject("query-version").getAsJsonObject("qemu");
-    var types =
-        names(answers.getAsJsonArray("query-machines"), _ -> true)
-            .filter(name -> name.matches("pc-(q35|i440fx)-[0-9]{1,3}\\.[0-9]{1,3}"))
-            .sorted(Comparator.comparingInt(Qemu::version).reversed());
+    var types = machineTypes(names(answers.getAsJsonArray("query-machines"), _ -> true));
     var models =
         names(
             answers.getAsJsonArray("query-cpu-definitions"),
@@ -219,7 +218,7 @@ final class Qemu {
         .setAccelerator(kvm ? Accelerator.ACCELERATOR_KVM : Accelerator.ACCELERATOR_EMULATION)
         .setQemuVersion(
             version.get("major") + "." + version.get("minor") + "." + version.get("micro"))
-        .addAllMachineTypes(types.limit(MACHINE_TYPES_MAX).toList())
+        .addAllMachineTypes(types)
         .addAllCpuModels(models.limit(CPU_MODELS_MAX).toList())
         .build();
   }
@@ -232,8 +231,18 @@ final class Qemu {
         .sorted();
   }
 
-  private static int version(String type) {
-    var parts = type.substring(type.lastIndexOf('-') + 1).split("\\.", -1);
-    return Integer.parseInt(parts[0]) * 1000 + Integer.parseInt(parts[1]);
+  /// Returns the machine types that have a version, the newest first.
+  static List<String> machineTypes(Stream<String> names) {
+    return names
+        .map(MACHINE_TYPE::matcher)
+        .filter(Matcher::matches)
+        .sorted(Comparator.comparingInt(Qemu::version).reversed())
+        .map(Matcher::group)
+        .limit(MACHINE_TYPES_MAX)
+        .toList();
+  }
+
+  private static int version(Matcher type) {
+    return Integer.parseInt(type.group(1)) * 1000 + Integer.parseInt(type.group(2));
   }
 }

@@ -14,8 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/// The arguments of `jail.sh` and of QEMU for one VM. The same hardware and disks give the
-/// same devices in the same order, which a migration needs. Pure.
+/// The arguments of `jail.sh` and of QEMU for one VM. The same hardware and disks give the same
+/// devices in the same order, which a migration needs. Pure.
 final class QemuCommand {
   /// The size of the emulator's cache of translated code, for which admission leaves room in a
   /// memory limit. QEMU's own default is 1 GiB.
@@ -87,8 +87,8 @@ final class QemuCommand {
   }
 
   /// @param code the read-only part of UEFI, whose variables are a drive
-  void firmware(Path code) {
-    blockdev(node("firmware", DiskHeader.RAW, code, true));
+  void firmware(UefiFirmware.Image code) {
+    blockdev(node("firmware", code.format(), code.file(), true));
     add("-machine", "pflash0=firmware,pflash1=" + VmDisk.VARIABLES);
   }
 

@@ -21,9 +21,8 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Makes and opens the files of one VM, and keeps them open until QEMU has them. A container
-/// may have written to a volume, so nothing in one is trusted and no link is followed. For one
-/// thread.
+/// Makes and opens the files of one VM, and keeps them open until QEMU has them. A container may
+/// have written to a volume, so nothing in one is trusted and no link is followed. For one thread.
 final class VmDiskFiles implements AutoCloseable {
   /// The name of the disk's file in a volume that is a further disk.
   private static final String DATA = "disk.raw";
@@ -146,11 +145,14 @@ final class VmDiskFiles implements AutoCloseable {
     add(new VmDisk(node, place.volume, DATA, bytes, false, readOnly), serial, file);
   }
 
-  /// Adds UEFI's variables, which begin as a copy of the template.
-  void variables(Place place, Path template) throws IOException, RuntimeRejection {
+  /// Adds UEFI's variables, which begin as a copy of the template, and returns their firmware.
+  UefiFirmware variables(Place place, String machineType) throws IOException, RuntimeRejection {
     var name = "uefi-variables.raw";
-    var file = open(place, name, made -> Files.write(made, Files.readAllBytes(template)));
+    var builds = UefiFirmware.installed();
+    var first = UefiFirmware.choose(builds, machineType, size(VmDisk.VARIABLES, 0));
+    var file = open(place, name, made -> first.writeVariables(shared(made)));
     add(new VmDisk(VmDisk.VARIABLES, place.volume, name, Files.size(file), false, false), "", file);
+    return UefiFirmware.choose(builds, machineType, Files.size(file));
   }
 
   /// Adds cloud-init's disk, as a file in memory that has no name.
@@ -161,7 +163,7 @@ final class VmDiskFiles implements AutoCloseable {
     var named = Files.createTempFile(MEMORY, "skein-seed-", "");
     Path file;
     try {
-      file = shared(keep(PathHandle.open(named)));
+      file = shared(keep(PathHandle.open(named)).path());
     } finally {
       Files.delete(named);
     }
@@ -198,7 +200,7 @@ final class VmDiskFiles implements AutoCloseable {
     if (file.stat().type() != PathHandle.Type.REGULAR) {
       throw new RuntimeRejection(place.describe(name) + " is no regular file");
     }
-    return shared(file);
+    return shared(file.path());
   }
 
   /// Replaces a file, so that a crash leaves the whole file or none.
@@ -224,9 +226,9 @@ final class VmDiskFiles implements AutoCloseable {
     return file;
   }
 
-  private static Path shared(PathHandle file) {
-    return Path.of("/proc/" + ProcessHandle.current().pid(), "fd")
-        .resolve(file.path().getFileName());
+  /// Returns a path that other processes can open in place of a handle's own.
+  private static Path shared(Path handle) {
+    return Path.of("/proc/" + ProcessHandle.current().pid(), "fd").resolve(handle.getFileName());
   }
 
   @Override

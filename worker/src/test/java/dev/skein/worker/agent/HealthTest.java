@@ -8,6 +8,7 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_STARTING;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.HealthState;
@@ -100,6 +101,21 @@ final class HealthTest {
     assertThat(state()).isEqualTo(TASK_STATE_RUNNING);
     assertThat(task.status().getHealth().getStatus()).isEqualTo(HealthState.HEALTH_STATE_HEALTHY);
     assertThat(task.status().getContainerStatus().getPid()).isEqualTo(7);
+  }
+
+  @Test
+  void aCheckThatCannotRunNeitherPassesNorFails() {
+    var reason = TaskStates.UNCHECKED + "allow it";
+    for (var expected : List.of(TASK_STATE_STARTING, TASK_STATE_RUNNING)) {
+      for (var tries = 0; tries < 30; tries++) {
+        probe(false, reason);
+      }
+      assertThat(state()).isEqualTo(expected);
+      assertThat(task.status().getErr()).isEqualTo(reason);
+      assertThat(effects).containsOnly(TaskEffect.PROBE);
+      probe(true);
+      assertThat(task.status().getErr()).isEmpty();
+    }
   }
 
   @Test

@@ -27,8 +27,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// A runtime whose tasks do nothing: they run from their start until they are stopped or ended.
-/// For tests, and for benchmarks with more workers than a machine has. Thread-safe.
+/// A runtime whose tasks do nothing: they run from their start until they are stopped or ended. For
+/// tests, and for benchmarks with more workers than a machine has. Thread-safe.
 public class SimulatedRuntime implements TaskRuntime {
 
   /// The command that this runtime refuses; it takes any other.
@@ -119,7 +119,8 @@ public class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public CommandResult exec(String taskId, List<String> command, Duration timeout) {
+  public CommandResult exec(String taskId, List<String> command, Duration timeout)
+      throws IOException {
     return executions.getOrDefault(taskId, new CommandResult(0, false, ""));
   }
 

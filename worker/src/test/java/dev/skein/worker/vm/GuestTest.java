@@ -5,6 +5,7 @@ import static dev.skein.worker.vm.VmLab.volume;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.net.Namespace;
@@ -14,6 +15,7 @@ import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.testing.ReleaseOnly;
+import dev.skein.worker.runtime.CommandsForbidden;
 import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources;
@@ -36,6 +38,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// The seed, the guest agent and the consoles, with real guests.
 @Tag("root")
@@ -134,6 +138,27 @@ class GuestTest {
       read(two.outputs().getFirst(), "guest: power button");
     }
     assertThatThrownBy(() -> sh("true")).hasMessageContaining("does not run");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"guest-exec", "guest-exec-status"})
+  @Timeout(300)
+  void anAgentThatForbidsCommandsIsNamedWithItsRepair(String blocked) throws Exception {
+    var spec = task("g", image(Guest.SMALL), "memory_bytes: 134217728", "env: 'GUEST_AGENT=no'");
+    lab.run(spec);
+    lab.awaitLine("g", "guest: ready");
+    try (var console = lab.runtime().console("g", Console.CONSOLE_SERIAL)) {
+      var start = "qemu-ga -p /dev/$(ls /sys/class/virtio-ports) -t /run -b " + blocked + "\n";
+      console.write(ByteString.copyFromUtf8(start));
+      ContainerLab.await(() -> catchThrowable(() -> sh("true")) instanceof CommandsForbidden);
+    }
+
+    var config = ExecConfig.newBuilder().addCmd("true");
+    try (var command =
+        lab.runtime().exec(ExecRun.newBuilder().setTarget("g").setConfig(config).build())) {
+      assertThat(command.await()).isEqualTo(126);
+      read(command.outputs().getLast(), "allow guest-exec and guest-exec-status");
+    }
   }
 
   private void commandsRun() throws Exception {

@@ -165,6 +165,9 @@ public final class ServiceCondition {
     if (!TaskStates.wantsToRun(task)) {
       return SlotHistory.isLost(task, state) ? CONDITION_IDLE : CONDITION_CHANGING;
     }
+    if (TaskStates.tellsOfNoCheck(task.getStatus().getErr())) {
+      return isRunning(task) ? CONDITION_DEGRADED : CONDITION_FAILING;
+    }
     if (isRunning(task)) {
       return task.getRestarts() == 0 ? CONDITION_HEALTHY : afterRestart(task);
     }

@@ -95,6 +95,9 @@ record SlotStatusText(
       return "is unhealthy on node %s and is being stopped%s"
           .formatted(node(task), because(task.getStatus()));
     }
+    if (TaskStates.tellsOfNoCheck(task.getStatus().getErr())) {
+      return "runs on node %s, but %s".formatted(node(task), task.getStatus().getErr());
+    }
     return "runs an earlier specification on node %s and is still to be replaced"
         .formatted(node(task));
   }

@@ -3,12 +3,14 @@ package dev.skein.worker.agent.effect;
 import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
+import dev.skein.model.TaskStates;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.WorkerTask;
+import dev.skein.worker.runtime.CommandsForbidden;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskRuntime;
 import java.io.IOException;
@@ -96,6 +98,8 @@ public final class HealthProber {
         default ->
             failed("this node's daemon knows no health check \"%s\"".formatted(test.getFirst()));
       };
+    } catch (CommandsForbidden e) {
+      return failed(TaskStates.UNCHECKED + e.getMessage() + ", or check by HTTP or TCP");
     } catch (IOException | RuntimeRejection | IllegalArgumentException | NoSuchElementException e) {
       // The last two come from a health check that a manager of another version accepted.
       var message = e.getMessage();

@@ -1,5 +1,6 @@
 package dev.skein.worker.agent.health;
 
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
 import java.time.Duration;
@@ -41,7 +42,8 @@ public record TaskHealth(
     if (healthy) {
       return new TaskHealth(since, true, 0, "", false, now.plus(check.interval()));
     }
-    var counts = passed || !isInStartPeriod(check, probeAt);
+    // A successor could not run the probe either.
+    var counts = !TaskStates.tellsOfNoCheck(said) && (passed || !isInStartPeriod(check, probeAt));
     return new TaskHealth(
         since, passed, counts ? failures + 1 : failures, said, false, now.plus(pause(check, now)));
   }
@@ -73,8 +75,8 @@ public record TaskHealth(
 
   /// Why the task is not healthy, for the user; "" when its last probe passed or none has run.
   public String problem(HealthCheck check) {
-    if (output.isEmpty() && failures == 0) {
-      return "";
+    if ((output.isEmpty() && failures == 0) || TaskStates.tellsOfNoCheck(output)) {
+      return output;
     }
     return "health check failed (%d of %d): %s".formatted(failures, check.retries(), output);
   }

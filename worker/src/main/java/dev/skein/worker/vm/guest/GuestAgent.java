@@ -6,6 +6,7 @@ import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import com.google.gson.annotations.SerializedName;
 import dev.skein.model.UserText;
+import dev.skein.worker.runtime.CommandsForbidden;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
@@ -35,6 +36,11 @@ final class GuestAgent implements AutoCloseable {
 
   private static final Gson GSON = new Gson();
   private static final Pattern COUNT = Pattern.compile("\\{\"return\": *([0-9]{1,9})");
+
+  /// An agent also disables commands while it has frozen the file systems, and then says so.
+  private static final Pattern FORBIDDEN =
+      Pattern.compile(
+          "(The c|C)ommand guest-exec(-status)? has (been disabled|not been found)(?!.*frozen).*");
 
   /// The fields of all results that are used.
   record Result(
@@ -153,6 +159,12 @@ final class GuestAgent implements AutoCloseable {
         return answer.result;
       } else if (answer != null && answer.error != null && answer.error.desc != null) {
         var text = answer.error.desc;
+        if (FORBIDDEN.matcher(text).matches()) {
+          throw new CommandsForbidden(
+              "the guest agent forbids commands: allow guest-exec and guest-exec-status in the"
+                  + " guest's /etc/sysconfig/qemu-ga or /etc/qemu/qemu-ga.conf, and restart the"
+                  + " agent");
+        }
         throw new IOException(
             "the guest agent says: "
                 + UserText.oneLine(text.substring(0, Math.min(text.length(), 500))));

@@ -3,6 +3,7 @@ package dev.skein.worker.vm.guest;
 import com.google.protobuf.ByteString;
 import dev.skein.model.Backoff;
 import dev.skein.proto.v1.TerminalSize;
+import dev.skein.worker.runtime.CommandsForbidden;
 import dev.skein.worker.runtime.ExecProcess;
 import java.io.IOException;
 import java.time.Duration;
@@ -36,6 +37,7 @@ final class GuestExec implements ExecProcess {
   private final CountDownLatch killed = new CountDownLatch(1);
   private final FutureTask<Outcome> outcome = new FutureTask<>(this::run);
   private ByteString input = ByteString.EMPTY;
+  private volatile @Nullable CommandsForbidden forbidden;
 
   /// Starts the command when its input has ended.
   ///
@@ -48,6 +50,15 @@ final class GuestExec implements ExecProcess {
   }
 
   private Outcome run() throws InterruptedException, IOException {
+    try {
+      return runInGuest();
+    } catch (CommandsForbidden e) {
+      forbidden = e;
+      return failed(e.getMessage());
+    }
+  }
+
+  private Outcome runInGuest() throws InterruptedException, IOException {
     inputEnded.await();
     if (killed.getCount() == 0) {
       return failed("the command was cancelled");
@@ -55,6 +66,8 @@ final class GuestExec implements ExecProcess {
     long pid;
     try {
       pid = agent.call("guest-exec", request()).pid();
+    } catch (CommandsForbidden e) {
+      throw e;
     } catch (IOException e) {
       return failed(e.getMessage());
     }
@@ -118,9 +131,15 @@ final class GuestExec implements ExecProcess {
   }
 
   /// Returns the command's outcome, or null if the command has not ended in time.
+  ///
+  /// @throws CommandsForbidden if the agent runs no commands
   @Nullable Outcome outcome(Duration timeout) throws IOException, InterruptedException {
     try {
-      return outcome.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+      var ended = outcome.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+      if (forbidden != null) {
+        throw forbidden;
+      }
+      return ended;
     } catch (TimeoutException e) {
       return null;
     } catch (ExecutionException e) {

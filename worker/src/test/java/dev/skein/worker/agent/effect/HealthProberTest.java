@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.google.protobuf.Duration;
 import com.sun.net.httpserver.HttpServer;
 import dev.skein.host.net.Namespace;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
@@ -17,6 +18,7 @@ import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.CommandResult;
+import dev.skein.worker.runtime.CommandsForbidden;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -242,6 +244,22 @@ final class HealthProberTest {
         .isEqualTo(new TaskEvent.Probed(false, "exit code 2: no database"));
     runtime.execEnds("t1", new CommandResult(137, true, "waiting"));
     assertThat(probe("CMD", "check").output()).isEqualTo("check took longer than 30 s: waiting");
+  }
+
+  @Test
+  void aForbiddenCommandIsToldFromAFailedOne() throws Exception {
+    runtime =
+        new SimulatedRuntime() {
+          @Override
+          public CommandResult exec(String taskId, List<String> command, java.time.Duration limit)
+              throws IOException {
+            throw new CommandsForbidden("allow it");
+          }
+        };
+    assertThat(probe("CMD", "true"))
+        .isEqualTo(
+            new TaskEvent.Probed(
+                false, TaskStates.UNCHECKED + "allow it, or check by HTTP or TCP"));
   }
 
   @Test

@@ -8,6 +8,7 @@ import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecConfig;
+import dev.skein.worker.runtime.CommandsForbidden;
 import dev.skein.worker.runtime.ExecProcess;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -136,6 +137,28 @@ class GuestAccessTest {
       running.write(ByteString.copyFrom(new byte[GuestExec.INPUT_BYTES_MAX + 1]));
       assertThat(running.await()).isEqualTo(126);
       readUntil(running.outputs().getLast(), "input exceeds 1 MiB");
+    }
+  }
+
+  @Test
+  void anAgentThatForbidsCommandsIsToldFromAFrozenOne() throws Exception {
+    var error = "{\"error\": {\"class\": \"CommandNotFound\", \"desc\": \"%s\"}}";
+    var answers = agent();
+    try (var access = access(true)) {
+      for (var words :
+          List.of(
+              "Command guest-exec has been disabled: the command is not allowed",
+              "Command guest-exec has been disabled",
+              "The command guest-exec has been disabled for this instance",
+              "The command guest-exec has not been found")) {
+        answers.add(error.formatted(words));
+        assertThatThrownBy(() -> access.exec(List.of("true"), LONG))
+            .isInstanceOf(CommandsForbidden.class)
+            .hasMessageContaining("/etc/sysconfig/qemu-ga");
+      }
+      answers.add(
+          error.formatted("Command guest-exec has been disabled: the agent is in frozen state"));
+      assertThat(access.exec(List.of("true"), LONG).output()).contains("frozen state");
     }
   }
 

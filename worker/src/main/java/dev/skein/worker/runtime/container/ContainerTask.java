@@ -80,8 +80,8 @@ final class ContainerTask extends StartedTask {
     return warnings;
   }
 
-  /// Takes over a container of an earlier daemon, which may have died before it started it.
-  /// Ends one with damaged files.
+  /// Takes over a container of an earlier daemon, which may have died before it started it. Ends
+  /// one with damaged files.
   static ContainerTask adopt(
       TaskDirectory directory, ContainerdContainers engine, RuntimeDependencies services)
       throws IOException {
@@ -197,7 +197,9 @@ final class ContainerTask extends StartedTask {
         }
         // Its processes may have outlived the shim.
         services.containment().killAll(id(), null, TaskRuntime.KILL_TIMEOUT);
-        return lost("containerd lost the container: its shim was killed, or somebody removed it");
+        return lost(
+            "containerd lost the container: its shim was killed, somebody removed it, or it ended"
+                + " while containerd was down");
       }
     }
     return noted();

@@ -17,6 +17,11 @@ final class HostCapabilities {
   /// The daemon's bounding set.
   static final List<String> CAPABILITIES = capabilities();
 
+  /// In a user namespace, such as an unprivileged LXC container, the capability does not suffice.
+  static final boolean RAISES_LIMITS =
+      CAPABILITIES.contains("CAP_SYS_RESOURCE")
+          && ProcFs.table("self/uid_map").stream().allMatch(line -> line.endsWith(" 4294967295"));
+
   /// These files tell a container about the load that others cause (GHSA-6fw5-f8r9-fgfm).
   static final List<String> THERMAL_COUNTERS = thermalCounters(Path.of("/sys/devices/system/cpu"));
 
@@ -45,18 +50,28 @@ final class HostCapabilities {
 
   /// The highest limit of open files that can be set.
   static long openFilesMax() {
-    return Long.parseLong(
-        CAPABILITIES.contains("CAP_SYS_RESOURCE")
-            ? words("sys/fs/nr_open", "").getFirst()
-            : words("self/limits", "Max open files").get(4));
+    return RAISES_LIMITS
+        ? Long.parseLong(words("sys/fs/nr_open", "").getFirst())
+        : Inherited.OPEN_FILES;
+  }
+
+  /// Holds containerd's hard limit, which is read when the first container starts. The daemon's own
+  /// limit stands in if it can't see containerd's process.
+  private static final class Inherited {
+    static final long OPEN_FILES =
+        ProcessHandle.allProcesses()
+            .filter(process -> process.info().command().orElse("").endsWith("/containerd"))
+            .flatMap(process -> ProcFs.table(process.pid() + "/limits").stream())
+            .filter(line -> line.startsWith("Max open files"))
+            .map(line -> Long.valueOf(line.split("\\s+", -1)[4]))
+            .min(Long::compare)
+            .orElseGet(() -> Long.valueOf(words("self/limits", "Max open files").get(4)));
   }
 
   /// The highest limit of locked memory that can be set, in bytes; -1 is unlimited.
   static long lockedMemoryMax() {
     var own = words("self/limits", "Max locked memory").get(4);
-    return CAPABILITIES.contains("CAP_SYS_RESOURCE") || own.equals("unlimited")
-        ? -1
-        : Long.parseLong(own);
+    return RAISES_LIMITS || own.equals("unlimited") ? -1 : Long.parseLong(own);
   }
 
   private static List<String> words(String table, String beginning) {

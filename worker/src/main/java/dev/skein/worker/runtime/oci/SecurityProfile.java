@@ -39,6 +39,10 @@ public final class SecurityProfile {
           "CAP_SETUID",
           "CAP_SYS_CHROOT");
 
+  /// What containerd passes on under Debian 12. Elsewhere it passes on 1,024 or a billion.
+  private static final Ulimit OPEN_FILES =
+      Ulimit.newBuilder().setName("nofile").setSoft(1 << 20).setHard(1 << 20).build();
+
   /// The entries of `/dev` of which every container has its own.
   private static final Set<String> OWN_DEVICES = Set.of("pts", "ptmx", "shm", "mqueue", "console");
 
@@ -84,6 +88,9 @@ public final class SecurityProfile {
     spec.getAsJsonObject("root").addProperty("readonly", container.getReadOnly());
     var limits = new JsonArray();
     container.getUlimitsList().forEach(limit -> limits.add(rlimit(limit)));
+    if (container.getUlimitsList().stream().noneMatch(limit -> limit.getName().equals("nofile"))) {
+      limits.add(rlimit(OPEN_FILES));
+    }
     process.add("rlimits", limits);
     linux.add("devices", new JsonArray());
     for (var device : container.getDevicesList()) {
@@ -181,7 +188,7 @@ public final class SecurityProfile {
                         limit.getSoft(),
                         limit.getHard(),
                         most(limit),
-                        HostCapabilities.CAPABILITIES.contains("CAP_SYS_RESOURCE")
+                        HostCapabilities.RAISES_LIMITS
                             ? "raise the sysctl fs.nr_open"
                             : "raise the hard limit of the daemon and of containerd"))
         .toList();

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param shell any POSIX shell
 /// @param setsid from util-linux
-/// @param env from GNU coreutils 8.31 or later, for `-S` and `--default-signal`
+/// @param env from GNU coreutils 8.31 or uutils 0.6 on, for `-S` and `--default-signal`
 /// @param setpriv from util-linux, or null when it is missing
 record LaunchTools(Path shell, Path setsid, Path env, @Nullable Path setpriv) {
 
@@ -26,12 +26,12 @@ record LaunchTools(Path shell, Path setsid, Path env, @Nullable Path setpriv) {
             require("setsid", "util-linux"),
             require("env", "coreutils"),
             find("setpriv").orElse(null));
-    var answer =
-        firstLine(
-            List.of(tools.env.toString(), "-i", "--default-signal", "-S-- A=works " + tools.env));
-    if (!answer.equals("A=works")) {
+    var words = "-S-- A=works " + tools.shell + " -c 'echo $A'";
+    var answer = firstLine(List.of(tools.env.toString(), "-i", "--default-signal", words));
+    if (!answer.equals("works")) {
       throw new IOException(
-          "the process runtime needs GNU coreutils 8.31 or later for " + tools.env + " -S");
+          "the process runtime needs GNU coreutils 8.31 or later, or uutils 0.6 or later, for "
+              + tools.env);
     }
     return tools;
   }

@@ -153,7 +153,9 @@ final class TaskLauncher {
       builder.environment().put(name, entry.getKey() + "=" + entry.getValue());
       names.append(" ${").append(name).append('}');
     }
-    command.addAll(List.of(tools.env().toString(), "-i", "--default-signal", names.toString()));
+    // In two steps, because uutils adds a variable of its own when it resets the signals.
+    command.addAll(List.of(tools.env().toString(), "--default-signal"));
+    command.addAll(List.of(tools.env().toString(), "-i", names.toString()));
     command.add(tools.setsid().toString());
     command.addAll(terminal ? List.of("--ctty", "--") : List.of("--"));
     command.addAll(changeUser(account));

@@ -16,7 +16,14 @@ mark_gap() {
   echo "$notice"
 }
 {
-  until cat; do
+  copy() { cat; }
+  # Before 0.9, uutils' cat holds back a line without an end, such as a prompt. Its tee does not, when it writes to
+  # a named file. Its dd is no way out: it either buffers too, or cuts the log off.
+  case $(cat --version) in *uutils* | *'cat 0.'*)
+    copy() { tee --append --output-error=exit /proc/self/fd/5 >/dev/null; }
+    ;;
+  esac
+  until copy; do
     true >"$3"
     until timeout --foreground -s KILL 1 cat >/dev/null; do
       mark_gap "$1" && break

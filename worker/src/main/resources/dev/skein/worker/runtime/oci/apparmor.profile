@@ -7,9 +7,15 @@ profile skein-default flags=(attach_disconnected,mediate_deleted) {
   capability,
   umount,
   signal (receive),
-  signal (send) peer=skein-default,
   ptrace (readby,tracedby),
+  signal (send) peer=skein-default,
   ptrace (read,trace) peer=skein-default,
+  # Ubuntu's kernels from 6.17 stack this profile on that of runc for exec and health checks. A label lists its
+  # profiles in alphabetical order.
+  signal (send) peer=skein-default//&*,
+  signal (send) peer=*//&skein-default,
+  ptrace (read,trace) peer=skein-default//&*,
+  ptrace (read,trace) peer=*//&skein-default,
 
   deny mount,
   # CVE-2026-31431. Seccomp does not see the family when a 32-bit program uses socketcall.

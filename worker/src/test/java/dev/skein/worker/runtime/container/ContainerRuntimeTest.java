@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.Programs;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.CommandResult;
@@ -16,6 +17,7 @@ import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -310,16 +312,27 @@ class ContainerRuntimeTest {
 
   @Test
   void aContainerOutlivesContainerd() throws Exception {
-    var task = lab.shell("survivor", "echo up; while [ ! -e /go ]; do sleep 0.01; done; exit 9");
+    var script = "echo up; while [ ! -e /go ]; do sleep 0.01; done; exit 9";
+    var survivor = lab.shell("survivor", script);
+    var unseen = lab.shell("unseen", script);
     lab.awaitLine("survivor", "up");
-    var root = lab.root("survivor");
+    lab.awaitLine("unseen", "up");
+    var roots = List.of(lab.root("unseen"), lab.root("survivor"));
     lab.killContainerd();
     ContainerLab.await(
         () -> lab.runtime().describe().missing().startsWith("containerd does not answer: "));
-    Files.createFile(root.resolve("go"));
+    Files.createFile(roots.getFirst().resolve("go"));
+    ContainerLab.await(() -> !Files.exists(Path.of("/proc/" + unseen.pid())));
     lab.startContainerd();
+    Files.createFile(roots.getLast().resolve("go"));
 
-    assertThat(ContainerLab.exitOf(task).code()).isEqualTo(9);
+    assertThat(ContainerLab.exitOf(survivor).code()).isEqualTo(9);
+    if (Programs.output("containerd", "--version").contains(" 1.6.")) {
+      assertThat(ContainerLab.exitOf(unseen).code()).isEqualTo(9);
+    } else {
+      // Later versions remove an ended container when they start.
+      assertThat(ContainerLab.exitOf(unseen).message()).contains("ended while containerd was down");
+    }
     ContainerLab.await(() -> lab.runtime().describe().missing().isEmpty());
   }
 

@@ -9,6 +9,7 @@ import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.sandbox.Layers;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -187,6 +188,16 @@ class ContainerSettingRulesTest {
     assertThat(lines.getLast()).startsWith("skein: " + warning);
     assertThat(lab.runtime().warnings().get("cut")).singleElement().asString().startsWith(warning);
     lab.runtime().remove("cut");
+  }
+
+  @Test
+  void theLimitOfOpenFilesDoesNotDependOnContainerd() throws Exception {
+    var most = output("ulimits {name: 'nofile' soft: -1 hard: -1}", "ulimit -Hn");
+    var limit = Math.min(1_048_576, Long.parseLong(Collections.min(most)));
+    var script = "echo $(ulimit -Sn):$(ulimit -Hn)";
+
+    assertThat(output("", script)).containsExactly(limit + ":" + limit);
+    assertThat(output("ulimits {name: 'core'}", script)).containsExactly(limit + ":" + limit);
   }
 
   @Test

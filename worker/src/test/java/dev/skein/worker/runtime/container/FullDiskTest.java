@@ -97,6 +97,18 @@ class FullDiskTest {
   }
 
   @Test
+  void promptsReachTheLogWithoutTheEndOfTheirLine() throws Exception {
+    var script =
+        "printf 'one> '; until [ -e /next ]; do sleep 0.01; done; printf 'two> '; sleep 1000";
+    lab.run(ContainerLab.script("prompt", lab.image, "", script));
+    var log = lab.directoryOf("prompt").log().resolve("stdout");
+    ContainerLab.await(() -> Files.readString(log).equals("one> "));
+    Files.createFile(lab.root("prompt").resolve("next"));
+    ContainerLab.await(() -> Files.readString(log).equals("one> two> "));
+    lab.runtime().remove("prompt");
+  }
+
+  @Test
   void containersGoOnWithoutSpaceAndWithoutADaemonAndTheirLogsShowTheGap() throws Exception {
     var ids = List.of("plain", "terminal");
     for (var id : ids) {

@@ -379,6 +379,41 @@ final class EngineStoryTest {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "EngineStoryTest#aNetworkWithoutADriverIsLocalOnAWorkerAndForCompose")
+  void dockersComposeBringsAProjectUpAndDown() throws Exception {
+    var file =
+        Files.writeString(
+            directory.resolve("compose.yaml"),
+            """
+            name: shop
+            services:
+              db:
+                image: ${IMAGE}
+                command: sh -c 'echo stock >/data/page; echo serving; exec httpd -f -h /data'
+                volumes: [data:/data]
+                stop_signal: KILL
+                healthcheck: {test: [CMD, test, -e, /data/page], interval: 200ms, retries: 50}
+              app:
+                image: ${IMAGE}
+                command: sleep 9999
+                stop_signal: KILL
+                depends_on: {db: {condition: service_healthy}}
+            volumes: {data: {}}
+            """);
+    // `tools/install-packages release` fetches it.
+    var compose = "/var/cache/skein-tests/current/bin/docker-compose -f " + file;
+
+    sh(compose + " up -d --wait");
+    var ids = sh(compose + " ps -q");
+    assertThat(sh(compose + " exec -T app wget -qO- http://db/page")).isEqualTo("stock");
+    eventually(compose + " logs db", "serving");
+    sh(compose + " up -d --wait");
+    assertThat(sh(compose + " ps -q")).hasLineCount(2).isEqualTo(ids);
+    sh(compose + " down --volumes");
+    assertThat(sh("docker ps -a; docker network ls; docker volume ls")).doesNotContain("shop");
+  }
+
+  @Test
   void aOneOffContainerReportsItsHealthAndRunsOn() throws Exception {
     sh(
         "docker run -d --name patient --health-cmd 'test -e /well' --health-interval 500ms"

@@ -35,8 +35,8 @@ repository() {
 # boot N IMAGE: starts a machine with a fresh disk. Its console is in $work/N.log.
 boot() {
   case $(cat "$2/architecture") in
-    # Otherwise the machine would offer a KVM of its own, which would be emulated too.
-    amd64) qemu='qemu-system-x86_64 -M q35 -cpu max,svm=off' console=ttyS0 ;;
+    # Debian 13's systemd can't mount anything on the processor "max" of QEMU 7.2.
+    amd64) qemu='qemu-system-x86_64 -M q35 -cpu Westmere' console=ttyS0 ;;
     arm64) qemu='qemu-system-aarch64 -M virt -cpu neoverse-n1' console=ttyAMA0 ;;
   esac
   qemu-img create -q -f qcow2 -F raw -b "$2/disk" "$work/$1.disk"

@@ -71,7 +71,8 @@ export function useRights(): { isAdmin: boolean; seesAll: boolean; manages(stack
   return {
     isAdmin,
     seesAll: isAdmin || (caller?.Role === "viewer" && !caller.Stacks?.length),
-    manages: (stack) => isAdmin || (caller?.Role === "deployer" && (caller.Stacks ?? []).some((own) => covers(own, stack))),
+    manages: (stack) =>
+      isAdmin || (caller?.Role === "deployer" && (caller.Stacks ?? []).some((own) => covers(own, stack))),
   };
 }
 

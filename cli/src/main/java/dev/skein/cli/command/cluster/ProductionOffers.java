@@ -277,8 +277,11 @@ public final class ProductionOffers {
     return answer.matches("(?i)y|yes");
   }
 
-  private Path askFile(Console console, String question) {
+  private Path askFile(Console console, String question) throws FailureException {
     var answer = ask(console, question);
+    if (answer.isEmpty()) {
+      throw new FailureException("An SFTP repository needs that file.");
+    }
     return answer.startsWith("~/")
         ? Path.of(context.environment().getOrDefault("HOME", "~"), answer.substring(2))
         : Path.of(answer);

@@ -25,8 +25,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 @Tag("root")
+@Execution(ExecutionMode.CONCURRENT)
 class TunnelAsRootTest {
   private static final String MARKER = "PLAINTXT";
 
@@ -223,6 +226,10 @@ class TunnelAsRootTest {
                     .lines()
                     .noneMatch(line -> line.contains("(none)")));
     exchange(socket, 60_000);
+
+    left.move("198.51.100.4");
+    ends.await("the new address", () -> echoes(left.place.host(), "198.51.100.3", 20_000, 800));
+    assertThat(left.place.host().ip(List.of("address"))).doesNotContain("198.51.100.2");
     assertThat(markers()).isZero();
   }
 

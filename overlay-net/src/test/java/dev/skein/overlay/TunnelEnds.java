@@ -102,7 +102,7 @@ final class TunnelEnds {
   }
 
   static final class End implements AutoCloseable {
-    final Underlay place;
+    Underlay place;
     final TunnelPeer.Builder peer = TunnelPeer.newBuilder();
 
     /// Added to the real time, which WireGuard's own timers follow.
@@ -135,6 +135,22 @@ final class TunnelEnds {
       tunnel.close();
       tunnel = open();
       tunnel.restore();
+    }
+
+    /// Starts anew at another address.
+    void move(String address) throws IOException {
+      var own = InetAddress.ofLiteral(address);
+      place =
+          new Underlay(
+              place.host(),
+              place.directory(),
+              place.nodeId(),
+              own,
+              own,
+              true,
+              place.resolverFile());
+      peer.setAddrs(0, address);
+      restart();
     }
 
     /// Brings the next repair forward.

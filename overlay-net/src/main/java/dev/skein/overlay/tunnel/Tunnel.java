@@ -136,7 +136,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     wake();
   }
 
-  /// Sets the listener for changes of the [#report]. It must not block.
+  /// Sets the listener for changes of the [#report].
   public void onChange(Runnable newListener) {
     listener = newListener;
   }
@@ -244,7 +244,8 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private void publish(@Nullable NodeTunnel next) {
     if (!report().equals(Optional.ofNullable(next))) {
       report = next;
-      listener.run();
+      // The listener takes locks whose holders may be waiting for this one.
+      Thread.startVirtualThread(listener);
       // The rules depend on the reported MTU.
       wake();
     }

@@ -72,25 +72,23 @@ record TunnelLink(Namespace host, String name) {
     var commands = new ArrayList<String>();
     commands.add("link set %s mtu %d up".formatted(name, MTU));
     commands.add("address replace %s dev %s scope host".formatted(ADDRESS, name));
-    var borrows = false;
+    var borrowed = new ArrayList<InetAddress>();
     for (var address : own) {
-      var owners = owners(address);
-      var words =
-          "%s/%d dev %s".formatted(address.getHostAddress(), address.getAddress().length * 8, name);
-      if (owners.isEmpty()) {
-        commands.add("address add " + words);
-      } else if (owners.size() > 1 && owners.contains(name)) {
-        commands.add("address delete " + words);
+      var owners = host.run("ip", "-oneline", "address", "show", "to", address.getHostAddress());
+      if (owners.lines().allMatch(line -> line.contains(name))) {
+        borrowed.add(address);
+        commands.add("address replace %s dev %s".formatted(address.getHostAddress(), name));
       }
-      borrows |= owners.stream().allMatch(name::equals);
+    }
+    for (var line :
+        host.run("ip", "-oneline", "address", "show", name, "scope", "global").lines().toList()) {
+      var present = line.split("\\s+", 5)[3];
+      if (!borrowed.contains(IpArguments.address(present))) {
+        commands.add("address delete %s dev %s".formatted(present, name));
+      }
     }
     host.ip(commands);
-    return borrows;
-  }
-
-  private List<String> owners(InetAddress address) throws IOException {
-    var listing = host.run("ip", "-oneline", "address", "show", "to", address.getHostAddress());
-    return listing.lines().map(line -> line.split("\\s+", 3)[1]).toList();
+    return !borrowed.isEmpty();
   }
 
   State read() throws IOException {

@@ -35,7 +35,8 @@ final class TunnelRoutes {
   private static final Pattern RULE =
       Pattern.compile("(?m)^(\\d+):(?:.*? ((?:[sd]port|fwmark) \\S+))?.* proto 83\\b");
   private static final Pattern UNREACHABLE = Pattern.compile("(?m)^unreachable (\\S+)");
-  private static final Pattern ROUTE = Pattern.compile("(?m)^(\\S+) dev .* mtu lock (\\d+)");
+  private static final Pattern ROUTE =
+      Pattern.compile("(?m)^(\\S+) dev .* src (\\S+) .*mtu lock (\\d+)");
 
   /// @param key a selector that no other rule of the priority has, as `ip` lists it
   record Rule(int priority, String key, String rest) {}
@@ -118,14 +119,16 @@ final class TunnelRoutes {
       return;
     }
     routed = Map.of();
-    var listing = listRoutes();
     var found = new HashMap<InetAddress, Integer>();
-    for (var match : ROUTE.matcher(listing).results().toList()) {
-      found.put(IpArguments.address(match.group(1)), Integer.valueOf(match.group(2)));
+    for (var match : ROUTE.matcher(listRoutes()).results().toList()) {
+      // The node may have moved to another address.
+      if (own.contains(IpArguments.address(match.group(2)))) {
+        found.put(IpArguments.address(match.group(1)), Integer.valueOf(match.group(3)));
+      }
     }
     var commands = new ArrayList<String>();
     var route = "route replace %s dev " + link + " src %s table %d metric 1" + OURS;
-    for (var from : listing.contains("default dev") ? List.<InetAddress>of() : own.reversed()) {
+    for (var from : own.reversed()) {
       var all = from instanceof Inet4Address ? "0.0.0.0/0" : "::/0";
       commands.add(route.formatted(all, from.getHostAddress(), PROBING));
     }

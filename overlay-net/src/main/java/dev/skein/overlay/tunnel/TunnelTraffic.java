@@ -79,12 +79,13 @@ record TunnelTraffic(
     for (var types : ipv4 ? List.of("768-1535", "2816-3071") : List.of("256-1279")) {
       rules.add(new Rule(96, "dport " + types, "ipproto %d %s".formatted(ipv4 ? 1 : 58, inside)));
     }
-    for (var port : ports()) {
+    // Routing rules can't name the last port, so its packets are dropped.
+    for (var port : ports().stream().filter(port -> !port.equals("65535")).toList()) {
       rules.add(new Rule(97, "dport " + port, inside));
       rules.add(new Rule(97, "sport " + port, inside));
     }
     // Without nftables, nothing would mark or translate these answers.
-    for (var port : ipv4 ? targets : Set.<Integer>of()) {
+    for (var port : targets.stream().filter(port -> ipv4 && port < 0xffff).toList()) {
       rules.add(new Rule(98, "sport " + port, "from " + Uplinks.RANGE + " " + inside));
     }
     return rules;
@@ -96,8 +97,7 @@ record TunnelTraffic(
         List.of(
             table.dataPathPort(), table.dataPathPort() + 1, DEFAULT_TRANSFER_PORT, transferPort));
     rpc.all().forEach(port -> single.add(port + 1));
-    // Routing rules take no port above 65534.
-    single.removeIf(port -> port < 1 || port >= 0xffff || HostTaskNetwork.isAssignable(port));
+    single.removeIf(port -> port == 0 || HostTaskNetwork.isAssignable(port));
     return Stream.concat(Stream.of(ASSIGNED), single.stream().map(String::valueOf)).toList();
   }
 

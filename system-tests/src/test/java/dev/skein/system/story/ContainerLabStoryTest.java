@@ -7,6 +7,7 @@ import dev.skein.chaos.lab.TestLab;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
@@ -69,6 +70,11 @@ final class ContainerLabStoryTest {
   @Nested
   @Order(2)
   final class Encryption extends EncryptionStory {}
+
+  @Nested
+  @Order(1)
+  @ReleaseOnly(cheaper = {"PortableClientTest", "PlainArchiveTest", "ClientSystemTest"})
+  final class FromALaptop extends LaptopStory {}
 
   /// Last, because it locks the swarm.
   @Nested

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The root file system of the class Laptop, beside this script and the files of SshLogin. JDK names the runtime.
+# The root file system of the class BareLaptop, beside this script and the files of SshLogin. JDK names the runtime.
 # Usage: laptop.sh install CHECKOUT CLASS_PATH SSH_PORT | run LINES | type LINES
 set -eu
 here=${0%/*}

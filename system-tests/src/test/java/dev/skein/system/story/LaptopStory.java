@@ -2,9 +2,8 @@ package dev.skein.system.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.system.client.Laptop;
+import dev.skein.system.client.BareLaptop;
 import dev.skein.testcluster.Await;
-import java.net.Socket;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -17,11 +16,11 @@ abstract class LaptopStory extends ContainerLabStory {
   private static final int API_PORT = 7443;
 
   @TempDir static Path directory;
-  private static Laptop laptop;
+  private static BareLaptop laptop;
 
   @BeforeAll
   static void install() throws Exception {
-    laptop = new Laptop(directory, "unix://" + lab.node("m1").socket());
+    laptop = new BareLaptop(directory, lab.node("m1"));
   }
 
   @AfterAll
@@ -99,12 +98,12 @@ abstract class LaptopStory extends ContainerLabStory {
   void filesAndImagesTravelOverTls() throws Exception {
     skein("swarm update --api-port " + API_PORT);
     skein("user create ann --role admin");
-    var token = skein("token create ann");
-    Await.soon("the API port opens", () -> new Socket(lab.node("m1").address(), API_PORT).close());
+    laptop.run("echo '" + skein("token create ann") + "' >token").ok();
+    Await.soon("the API port opens", () -> laptop.run("SKEIN_TOKEN_FILE=token skein version").ok());
     var copied =
         laptop.run(
             """
-            echo '%s' >token && export SKEIN_TOKEN_FILE=token
+            export SKEIN_TOKEN_FILE=token
             mkdir -p out/in && echo text >out/in/file && ln out/in/file out/same && ln -s in out/link
             mkfifo out/pipe && chmod 555 out/in
             skein cp out shop_web:/copy
@@ -112,8 +111,7 @@ abstract class LaptopStory extends ContainerLabStory {
             [ -p back/pipe ] && [ back/same -ef back/link/file ] && [ ! -w back/in ] && cat back/same
             skein image save -o web.tar shop-web
             skein image load -i web.tar
-            """
-                .formatted(token));
+            """);
     assertThat(copied.ok().out()).contains("text\n", "Loaded image: shop-web:latest");
   }
 

@@ -1,5 +1,6 @@
 package dev.skein.system.client;
 
+import dev.skein.chaos.lab.LabNode;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Outcome;
@@ -16,31 +17,34 @@ import java.util.Objects;
 /// A root file system that is as close to a Mac as Linux gets, with the client installed. It has
 /// busybox's POSIX tools, ssh and a Java runtime that forbids native calls, and neither `/proc` nor
 /// `/sys`. Its user has the id 501. Needs root.
-public final class Laptop implements AutoCloseable {
+public final class BareLaptop implements AutoCloseable {
   private final Path directory;
+  private final LabNode node;
   private final Process sshd;
 
-  /// @param daemon the daemon behind the laptop's ssh host `server`
-  public Laptop(Path directory, String daemon) throws IOException, InterruptedException {
+  /// @param node is behind the laptop's ssh host `server`. The laptop is in this node's network.
+  public BareLaptop(Path directory, LabNode node) throws IOException, InterruptedException {
+    this.node = node;
     this.directory = directory;
-    var _ = new SshLogin(directory, daemon);
+    var _ = new SshLogin(directory, "unix://" + node.socket());
     int port;
     try (var free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       port = free.getLocalPort();
     }
-    try (var script = Objects.requireNonNull(Laptop.class.getResourceAsStream("/laptop.sh"))) {
+    try (var script = Objects.requireNonNull(BareLaptop.class.getResourceAsStream("/laptop.sh"))) {
       Files.copy(script, directory.resolve("laptop.sh"));
     }
     var checkout = Launcher.script().getParent().toString();
     script("install", checkout, System.getProperty("java.class.path"), "" + port).ok();
     sshd =
         new ProcessBuilder(
-                "/usr/sbin/sshd",
-                "-D",
-                "-f" + directory.resolve("sshd_config"),
-                "-E" + directory.resolve("log"),
-                "-oPidFile=none",
-                "-oListenAddress=127.0.0.1:" + port)
+                node.inside(
+                    "/usr/sbin/sshd",
+                    "-D",
+                    "-f" + directory.resolve("sshd_config"),
+                    "-E" + directory.resolve("log"),
+                    "-oPidFile=none",
+                    "-oListenAddress=127.0.0.1:" + port))
             .start();
   }
 
@@ -55,7 +59,7 @@ public final class Laptop implements AutoCloseable {
   }
 
   private Outcome script(String... words) throws IOException, InterruptedException {
-    var line = new ArrayList<>(List.of("sh", directory.resolve("laptop.sh").toString()));
+    var line = new ArrayList<>(node.inside("sh", directory.resolve("laptop.sh").toString()));
     line.addAll(List.of(words));
     return Command.run(line, Map.of("JDK", System.getProperty("java.home")));
   }

@@ -1,5 +1,6 @@
 package dev.skein.overlay;
 
+import java.util.function.IntSupplier;
 import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
@@ -61,6 +62,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final Set<String> unclaimed = ConcurrentHashMap.newKeySet();
   private final AtomicReference<@Nullable Runnable> unanswered = new AtomicReference<>();
   private NetworkTable incoming = NetworkTable.EMPTY;
+  private volatile IntSupplier tunnelPort = () -> 0;
   private volatile NetworkTable table = NetworkTable.EMPTY;
   private Set<String> lost = Set.of();
 
@@ -150,9 +152,14 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     return support.tunnel(node);
   }
 
+  /// Sets the source of the tunnel's port, which [#diagnose] names. It gives 0 without a tunnel.
+  public void tunnelPort(IntSupplier port) {
+    tunnelPort = port;
+  }
+
   /// Checks this node and the way to the other nodes of its networks. Blocks for some seconds.
   public Diagnosis diagnose() {
-    return new NetworkDoctor(node, table).examine(support, fabric);
+    return new NetworkDoctor(node, table, tunnelPort.getAsInt()).examine(support, fabric);
   }
 
   @Override

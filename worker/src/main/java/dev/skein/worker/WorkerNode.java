@@ -206,6 +206,7 @@ public final class WorkerNode implements AutoCloseable {
             .name("worker-takeover")
             .unstarted(() -> takeOver(config, connector, listener));
     runtimes.machines().onChange(this::describeOnceTakenOver);
+    networks.tunnelPort(tunnel::port);
     tunnel.onChange(this::describeOnceTakenOver);
     volumes.onChange(this::describeOnceTakenOver);
     mesh.onDrained(this::meshLetGo);

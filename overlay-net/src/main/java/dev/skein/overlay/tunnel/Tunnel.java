@@ -146,6 +146,12 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     return Optional.ofNullable(report);
   }
 
+  /// The UDP port that carries the traffic between nodes; 0 while that is in plain text.
+  public int port() {
+    var now = table;
+    return now.isOn() ? now.port() : 0;
+  }
+
   /// Sets the ports at which the nodes' proxies reach replicas.
   ///
   /// @param inside the ports that this node's replicas have in their own namespaces

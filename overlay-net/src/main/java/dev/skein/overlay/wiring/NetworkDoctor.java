@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import java.net.SocketException;
 import dev.skein.model.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.Diagnosis;
@@ -34,11 +35,15 @@ public final class NetworkDoctor {
 
   private final Underlay node;
   private final NetworkTable table;
+  private final int tunnelPort;
 
   /// A doctor for the networks in a table.
-  public NetworkDoctor(Underlay node, NetworkTable table) {
+  ///
+  /// @param tunnelPort the UDP port that carries all traffic between nodes; 0 without a tunnel
+  public NetworkDoctor(Underlay node, NetworkTable table, int tunnelPort) {
     this.node = node;
     this.table = table;
+    this.tunnelPort = tunnelPort;
   }
 
   /// Runs all checks. A node that does not answer costs three seconds.
@@ -112,12 +117,11 @@ public final class NetworkDoctor {
     }
     var target = new InetSocketAddress(IpArguments.address(to.getAddresses(0)), CLOSED_PORT);
     if (!answers(from, target, 1)) {
+      var own = Networks.isEncrypted(network.getSpec()) ? WireGuard.port(table, node.dataAddress()) : table.port();
       return Optional.of(
           "no answer: open UDP port %d between %s and %s in both directions, in every firewall"
               .formatted(
-                  Networks.isEncrypted(network.getSpec())
-                      ? WireGuard.port(table, node.dataAddress())
-                      : table.port(),
+tunnelPort == 0 ? own : tunnelPort,
                   node.dataAddress().getHostAddress(),
                   to.getNodeAddr()));
     }
@@ -140,6 +144,11 @@ public final class NetworkDoctor {
         return true;
       } catch (SocketTimeoutException e) {
         // One lost datagram proves nothing.
+      } catch (SocketException e) {
+        // A narrower path, such as the tunnel, tells its MTU. The next datagram goes in fragments.
+        if (i == TRIES - 1) {
+          throw e;
+        }
       }
     }
     return false;

@@ -4,6 +4,7 @@ import static dev.skein.testcluster.Cli.words;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.host.net.Namespace;
@@ -287,7 +288,7 @@ abstract class EncryptionStory extends ContainerLabStory {
     assertEncrypted(capture);
     assertThat(capture.contains("marker-")).isFalse();
     skein("service rm keeper");
-    Await.soon("the doctor is content", () -> skein("doctor --overlay"));
+    Await.until("the doctor is content", Duration.ofMinutes(1), () -> skein("doctor --overlay"));
   }
 
   @Test

@@ -1,6 +1,5 @@
 package dev.skein.overlay;
 
-import java.util.function.IntSupplier;
 import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
@@ -35,6 +34,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,5 @@
 package dev.skein.overlay.wiring;
 
-import java.net.SocketException;
 import dev.skein.model.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.Diagnosis;
@@ -11,6 +10,7 @@ import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
+import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
@@ -117,11 +117,14 @@ public final class NetworkDoctor {
     }
     var target = new InetSocketAddress(IpArguments.address(to.getAddresses(0)), CLOSED_PORT);
     if (!answers(from, target, 1)) {
-      var own = Networks.isEncrypted(network.getSpec()) ? WireGuard.port(table, node.dataAddress()) : table.port();
+      var own =
+          Networks.isEncrypted(network.getSpec())
+              ? WireGuard.port(table, node.dataAddress())
+              : table.port();
       return Optional.of(
           "no answer: open UDP port %d between %s and %s in both directions, in every firewall"
               .formatted(
-tunnelPort == 0 ? own : tunnelPort,
+                  tunnelPort == 0 ? own : tunnelPort,
                   node.dataAddress().getHostAddress(),
                   to.getNodeAddr()));
     }

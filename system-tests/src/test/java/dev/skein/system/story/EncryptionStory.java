@@ -4,7 +4,6 @@ import static dev.skein.testcluster.Cli.words;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.time.Duration;
 import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.host.net.Namespace;
@@ -21,6 +20,7 @@ import java.nio.channels.DatagramChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -379,7 +379,7 @@ abstract class EncryptionStory extends ContainerLabStory {
     worker.ok(words("swarm leave --force"));
     var join = "swarm join --token ? --advertise-addr ? ?";
     var token = skein("swarm join-token -q worker");
-    assertThat(worker.fails(words(join, token, near.address(), near.address())))
+    assertThat(worker.fails(words(join + " --behind-nat", token, near.address(), near.address())))
         .contains("node m1 has the address");
     worker.ok(words(join, token, far.address(), near.address()));
     for (var socket : kept) {

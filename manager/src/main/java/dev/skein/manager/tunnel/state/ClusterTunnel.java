@@ -42,7 +42,7 @@ public final class ClusterTunnel {
 
   /// Says that another node has an address, and what to do.
   public static String taken(String address, Node owner) {
-    return "node %s has the address %s already: join with another --advertise-addr; in an encrypted swarm, a worker can have any unused address"
+    return "node %s has the address %s already: join with another --advertise-addr; in an encrypted swarm, a worker with --behind-nat can have any unused address"
         .formatted(NodeNames.of(owner), address);
   }
 

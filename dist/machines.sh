@@ -50,6 +50,8 @@ machine() {
   cp -a "$2" "$work/n$1"
   echo "n$1" >"$work/n$1/etc/hostname"
   echo "127.0.0.1 localhost n$1" >"$work/n$1/etc/hosts"
+  # Tasks get their own file in place of this one, which must exist.
+  echo "nameserver 127.0.0.1" >"$work/n$1/etc/resolv.conf"
   : >"$work/n$1/etc/resolv.conf"
   ip netns add "n$1"
   ip link add "n$1" up master "${3:-lan}" type veth peer name eth0 netns "n$1"

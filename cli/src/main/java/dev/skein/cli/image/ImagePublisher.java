@@ -39,7 +39,8 @@ public final class ImagePublisher {
 
   /// A build that has to run.
   ///
-  /// @param bases the project's builds that it starts from, directly or not, each after its own
+  /// @param bases the builds that it starts from, in their order, if the project has several
+  ///   platforms. They run again for each, because a builder keeps one platform under a tag.
   private record Job(BuildSpec build, List<BuildSpec> bases, String inputs) {}
 
   public ImagePublisher(CommandContext context, EngineClient client, boolean quiet) {
@@ -60,11 +61,13 @@ public final class ImagePublisher {
   public List<StoredImage> buildAll(List<BuildSpec> builds, boolean force) throws IOException {
     var images = new HashMap<BuildSpec, StoredImage>();
     var waiting = new LinkedHashSet<>(builds);
+    var isMixed =
+        builds.stream().flatMap(build -> build.platforms().stream()).distinct().count() > 1;
     while (!waiting.isEmpty()) {
       var jobs = new ArrayList<Job>();
       for (var build : next(waiting)) {
         waiting.remove(build);
-        var job = new Job(build, bases(build, builds), inputs(build));
+        var job = new Job(build, isMixed ? bases(build, builds) : List.of(), inputs(build));
         var tags = new BuildInputs(build).tags();
         var made = force || build.always() ? null : madeFrom(job.inputs, tags);
         if (made == null) {
@@ -137,13 +140,9 @@ public final class ImagePublisher {
 
   /// The first failure ends the other builds.
   private Map<BuildSpec, StoredImage> run(List<Job> jobs) throws IOException {
-    // Jobs take turns if they need the same base for different platforms.
-    var platforms =
-        jobs.stream()
-            .filter(job -> !job.bases.isEmpty())
-            .flatMap(job -> job.build.platforms().stream());
-    try (var threads =
-            Executors.newFixedThreadPool(platforms.distinct().count() > 1 ? 1 : BUILDS_AT_ONCE);
+    // Jobs that change the platform of a base take turns.
+    var atOnce = jobs.stream().allMatch(job -> job.bases.isEmpty()) ? BUILDS_AT_ONCE : 1;
+    try (var threads = Executors.newFixedThreadPool(atOnce);
         var workspace = new CommandWorkspace()) {
       var builder = ImageBuilder.find(context.environment(), workspace, cache.scratch(), _ -> true);
       var results = new ExecutorCompletionService<Map.Entry<BuildSpec, StoredImage>>(threads);
@@ -180,10 +179,7 @@ public final class ImagePublisher {
         activity.say(
             "%s: building for %s with %s".formatted(name, platform, builder.tool().name()));
         for (var base : job.bases) {
-          // A builder keeps one platform under a tag.
-          if (!base.platforms().equals(List.of(platform))) {
-            builder.build(base, platform, true, line -> show(name, line));
-          }
+          builder.build(base, platform, true, line -> show(name, line));
         }
         manifests.add(run(job.build, platform, builder, export));
       }

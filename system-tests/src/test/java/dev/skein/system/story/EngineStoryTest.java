@@ -400,7 +400,7 @@ final class EngineStoryTest {
                 depends_on: {db: {condition: service_healthy}}
             volumes: {data: {}}
             """);
-    // `tools/install-packages release` fetches it.
+    // tools/install-packages fetches it.
     var compose = "/var/cache/skein-tests/current/bin/docker-compose -f " + file;
 
     sh(compose + " up -d --wait");

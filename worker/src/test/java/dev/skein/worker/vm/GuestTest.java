@@ -144,8 +144,9 @@ class GuestTest {
   @ValueSource(strings = {"guest-exec", "guest-exec-status"})
   @Timeout(300)
   void anAgentThatForbidsCommandsIsNamedWithItsRepair(String blocked) throws Exception {
-    var spec = task("g", image(Guest.SMALL), "memory_bytes: 134217728", "env: 'GUEST_AGENT=no'");
-    lab.run(spec);
+    var spec = task("g", image(Guest.SMALL), "memory_bytes: 134217728", "");
+    var given = StartResources.of(null).and(Map.of("GUEST_AGENT", "no"), List.of());
+    lab.fetch(spec).prepare(spec).start(given);
     lab.awaitLine("g", "guest: ready");
     try (var console = lab.runtime().console("g", Console.CONSOLE_SERIAL)) {
       var start = "qemu-ga -p /dev/$(ls /sys/class/virtio-ports) -t /run -b " + blocked + "\n";

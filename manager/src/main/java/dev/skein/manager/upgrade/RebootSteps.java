@@ -180,7 +180,7 @@ final class RebootSteps {
     var staysUp =
         NodeStates.isReady(node) && !node.getStatus().getShuttingDown() && isPast(MONITOR);
     if (isSameBoot && staysUp && boot.getFailedRebootId().equals(reboot.getId())) {
-      fail(node, boot.getFailure());
+      fail(node, boot.getFailure().replaceFirst("\\.$", ""));
     } else if (isSameBoot || !NodeStates.isReady(node)) {
       if (isOverdue()) {
         var what = NodeStates.isReady(node) ? "it has not rebooted" : "it has not come back";

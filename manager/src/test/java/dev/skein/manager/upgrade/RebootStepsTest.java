@@ -222,7 +222,7 @@ class RebootStepsTest {
     rest();
     world.nodeState("a", NODE_STATE_DOWN).nodeState("a", NODE_STATE_READY);
     assertThat(rest().getState()).isEqualTo(REBOOT_STATE_REBOOTING);
-    describe("a", it -> it.getBootBuilder().setFailedRebootId(reboot().getId()).setFailure("no"));
+    describe("a", it -> it.getBootBuilder().setFailedRebootId(reboot().getId()).setFailure("no."));
     assertThat(rest().getMessage()).isEqualTo("Stopped at a: no. Not rebooted: a.");
     assertThat(node("a").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_ACTIVE);
   }

@@ -124,7 +124,8 @@ public final class RpcAcceptor implements AutoCloseable {
         return;
       }
       if (RaftDialer.SERVER_NAME.equals(name)) {
-        guard.cancelTimeout();
+        var caller = (InetSocketAddress) context.channel().remoteAddress();
+        guard.relayed("Raft at " + caller.getAddress(), context.executor());
         // From the end, so that none of gRPC's handlers learns that the handshake has not happened.
         while (!equals(pipeline.last())) {
           pipeline.removeLast();

@@ -59,6 +59,17 @@ public final class ConnectionGuard {
     }
   }
 
+  /// For a connection that is handed on to a port with a guard of its own. If it lasts longer than
+  /// that guard lets strangers stay, it is a member's, whose address strangers must not lock out.
+  ///
+  /// @param member stands for the peer, whose certificate only the other port sees
+  public void relayed(String member, ScheduledExecutorService loop) {
+    cancelTimeout();
+    var longestStay = ConnectionLimiter.HANDSHAKE.plus(ConnectionLimiter.VISIT);
+    timeout =
+        loop.schedule(() -> limiter.welcome(place, member), longestStay.toMillis(), MILLISECONDS);
+  }
+
   /// Gives the connection's place back.
   public void closed() {
     isClosed = true;
@@ -72,8 +83,7 @@ public final class ConnectionGuard {
     }
   }
 
-  /// Ends the timeout, also for a connection that is handed on to a port with a guard of its own.
-  public void cancelTimeout() {
+  private void cancelTimeout() {
     if (timeout != null) {
       timeout.cancel(false);
     }

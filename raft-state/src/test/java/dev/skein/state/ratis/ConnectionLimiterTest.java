@@ -3,9 +3,14 @@ package dev.skein.state.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 final class ConnectionLimiterTest {
@@ -21,6 +26,30 @@ final class ConnectionLimiterTest {
     assertThat(enterAll(ATTACKER, 10_000)).hasSize(ConnectionLimiter.ADDRESS_PLACES);
     assertThat(limiter.enter(OTHER)).isNotNull();
     assertThat(limiter.refused()).isEqualTo(10_000 - ConnectionLimiter.ADDRESS_PLACES);
+  }
+
+  @Test
+  void aRelayedConnectionThatOutlastsAVisitMakesItsAddressAMembers() {
+    var small = new ConnectionLimiter(8, () -> now);
+    var guard = ConnectionGuard.admit(small, new InetSocketAddress(OTHER, 1), () -> {});
+    var atOnce =
+        new ScheduledThreadPoolExecutor(0) {
+          @Override
+          public <V> ScheduledFuture<V> schedule(Callable<V> work, long delay, TimeUnit unit) {
+            assertThat(unit.toMillis(delay)).isGreaterThan(ConnectionLimiter.VISIT.toMillis());
+            return super.schedule(work, 0, unit);
+          }
+        };
+    try (atOnce) {
+      Objects.requireNonNull(guard).relayed("peer", atOnce);
+    }
+
+    while (small.enter(ATTACKER) != null) {
+      assertThat(small.refused()).isZero();
+    }
+
+    assertThat(small.enter(address(3))).isNull();
+    assertThat(small.enter(OTHER)).isNotNull();
   }
 
   @Test

@@ -6,6 +6,7 @@ import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Share;
 import dev.skein.proto.v1.ShareKind;
+import dev.skein.proto.v1.UserRole;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
@@ -29,6 +30,7 @@ public final class Tenant {
   private final Principal principal;
   private final ClusterState state;
   private @Nullable Set<String> known;
+  private @Nullable Set<String> imageOwners;
 
   public Tenant(Principal principal, ClusterState state) {
     this.principal = principal;
@@ -44,8 +46,11 @@ public final class Tenant {
   }
 
   public boolean hasStack(String name) {
-    return principal.getStacksList().stream()
-        .anyMatch(own -> own.endsWith("*") ? name.startsWith(prefix(own)) : own.equals(name));
+    return principal.getStacksList().stream().anyMatch(own -> covers(own, name));
+  }
+
+  private static boolean covers(String given, String stack) {
+    return given.endsWith("*") ? stack.startsWith(prefix(given)) : given.equals(stack);
   }
 
   /// What the names of a stack's objects begin with.
@@ -123,8 +128,32 @@ public final class Tenant {
   /// The stacks that an image's name belongs to: `shop-web` and `shop_web` are `shop`'s.
   public List<String> owners(ImageName name) {
     return isInLibrary(name)
-        ? longest(name.fullRepository().substring(LIBRARY.length()), knownStacks(), Tenant::slug)
+        ? longest(name.fullRepository().substring(LIBRARY.length()), imageOwners(), Tenant::slug)
         : List.of();
+  }
+
+  /// A deployer's pattern stands in for the stacks that no deployer has by name. It could otherwise
+  /// take the image `shop-web-api` from the stack `shop` by deploying a stack `shop-web`.
+  private Set<String> imageOwners() {
+    if (imageOwners == null) {
+      var given =
+          state.objects(Kinds.USER).values().stream()
+              .filter(user -> user.getSpec().getRole() == UserRole.USER_ROLE_DEPLOYER)
+              .flatMap(user -> user.getSpec().getStacksList().stream())
+              .toList();
+      var all = new HashSet<>(knownStacks());
+      all.removeIf(stack -> given.stream().anyMatch(each -> covers(each, stack)));
+      all.addAll(given);
+      imageOwners = all;
+    }
+    return imageOwners;
+  }
+
+  /// Whether the image's name begins with the stack's, and belongs to no other stack.
+  public boolean isNamedAfter(ImageName name, String stack) {
+    return slug(name.familiar()).startsWith(slug(prefix(stack)))
+        && !owners(name).isEmpty()
+        && owners(name).stream().allMatch(each -> covers(each, stack));
   }
 
   /// The shared images. A share holds for all tags.

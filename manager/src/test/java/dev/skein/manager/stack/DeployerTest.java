@@ -506,6 +506,11 @@ class DeployerTest extends StackWorld {
     push('a', "shop-web");
     alice.clearStacks().addStacks("shop-*");
     denied(() -> push('b', "shop-web"));
+
+    createByHand(of("shop-web_any", ""));
+    denied(() -> push('b', "shop-web-api"));
+    alice.clearStacks().addStacks("shop");
+    push('c', "shop-web-api");
   }
 
   @Test

@@ -2,6 +2,7 @@ package dev.skein.manager.backup;
 
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.stack.ExpiringStacks;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -136,6 +137,12 @@ public final class RestoredState {
     UnaryOperator<String> renamed = id -> replacedIds.contains(id) ? self.getId() : id;
     for (var job : backup.state().objects(Kinds.VOLUME_JOB).values()) {
       changes.addChanges(restored(job, renamed, request.getDropNodes(), restoration));
+    }
+    for (var stack : backup.state().objects(Kinds.STACK).values()) {
+      if (stack.hasExpiry()) {
+        changes.addChanges(
+            ExpiringStacks.restored(stack, Times.instant(restoration.getRestoredAt())));
+      }
     }
     for (var record : backup.state().objects(Kinds.PROBLEM_RECORD).values()) {
       changes.addChanges(ChangeSets.remove(Kinds.PROBLEM_RECORD, record.getId()));

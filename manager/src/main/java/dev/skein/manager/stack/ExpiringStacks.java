@@ -1,28 +1,46 @@
 package dev.skein.manager.stack;
 
+import com.google.protobuf.Timestamp;
 import dev.skein.manager.admission.Admission;
+import dev.skein.manager.image.admission.ImageAdmission;
+import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Wakeup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.ImageName;
+import dev.skein.model.Principals;
+import dev.skein.model.TaskImages;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.Tenant;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// Sets a stack's expiry, and removes the stack at that time. Pure.
 ///
 /// The first step only marks the expiry as reached, so it conflicts with a deployment that renews
 /// it. The stack's object goes last, so a new leader finds what is left to do.
-final class ExpiringStacks {
+public final class ExpiringStacks {
   private static final Duration LIFETIME_MAX = Duration.ofDays(365);
+
+  /// A leader that comes later than this to an expiry has a wrong clock, or the cluster was down.
+  private static final Duration LATE_MAX = Duration.ofHours(1);
+
+  /// The time that users then get to correct the clock, or to renew the stack.
+  private static final Duration REPRIEVE = Duration.ofDays(1);
 
   private ExpiringStacks() {}
 
@@ -48,9 +66,22 @@ final class ExpiringStacks {
     renewed
         .getExpiryBuilder()
         .setAt(Times.timestamp(now.plus(lifetime)))
-        .setVolumes(request.getExpireVolumes());
+        .setVolumes(request.getExpireVolumes())
+        .setTags(true);
     Admission.requireKnown(state, renewed.build());
     return renewed.build();
+  }
+
+  /// The change to a backup's stack that has an expiry. The lost cluster may have renewed the
+  /// stack, or given its name to one that stays, so the volumes are no longer at its disposal.
+  public static Change restored(Stack stack, Instant now) {
+    var restored = stack.toBuilder();
+    var expiry = restored.getExpiryBuilder().clearVolumes();
+    var earliest = now.plus(REPRIEVE);
+    if (!expiry.getReached() && Times.instant(expiry.getAt()).isBefore(earliest)) {
+      expiry.setAt(Times.timestamp(earliest));
+    }
+    return ChangeSets.update(Kinds.STACK, restored.build());
   }
 
   /// The change with which the stack's removal begins. It ends a running deployment.
@@ -71,6 +102,10 @@ final class ExpiringStacks {
     var expiry = stack.getExpiry();
     var end = Times.instant(expiry.getAt());
     if (!expiry.getReached()) {
+      if (now.isAfter(end.plus(LATE_MAX))) {
+        var later = expiry.toBuilder().setAt(Times.timestamp(now.plus(REPRIEVE)));
+        return List.of(ChangeSets.update(Kinds.STACK, stack.toBuilder().setExpiry(later).build()));
+      }
       if (!end.isAfter(now)) {
         return List.of(reached(stack, expiry.getVolumes(), now));
       }
@@ -78,14 +113,8 @@ final class ExpiringStacks {
       return List.of();
     }
     var name = stack.getSpec().getName();
-    var services =
-        state.services().values().stream()
-            .filter(each -> Stacks.owner(Kinds.SERVICE, each).equals(name))
-            .toList();
-    if (services.stream()
-        .filter(each -> !each.getPendingDelete())
-        .anyMatch(each -> Times.instant(each.getCreatedAt()).isAfter(end))) {
-      // Docker's client has deployed a new stack of this name.
+    if (creations(state, name).map(Times::instant).anyMatch(end::isBefore)) {
+      // Docker's client has begun to deploy a new stack of this name.
       return StackRevisions.removal(stack);
     }
     var trial = new TrialState(state, now);
@@ -95,8 +124,55 @@ final class ExpiringStacks {
       // Nobody could remove such a service. The other objects go, and the stack stays listed.
       return trial.changes();
     }
-    var waits =
-        expiry.getVolumes() && !(services.isEmpty() && StackVolumes.of(state, stack).isEmpty());
-    return trial.changes().isEmpty() && !waits ? StackRevisions.removal(stack) : trial.changes();
+    if (!trial.changes().isEmpty() || (expiry.getVolumes() && mayHaveVolumes(state, stack))) {
+      return trial.changes();
+    }
+    var last = new ArrayList<Change>(expiry.getTags() ? untagged(state, stack) : List.of());
+    last.addAll(StackRevisions.removal(stack));
+    return last;
+  }
+
+  /// When the stack's objects were created.
+  private static Stream<Timestamp> creations(ClusterState state, String name) {
+    return Stream.of(
+            Stacks.members(state, Kinds.SERVICE, name).values().stream().map(Service::getCreatedAt),
+            Stacks.members(state, Kinds.NETWORK, name).values().stream().map(Network::getCreatedAt),
+            Stacks.members(state, Kinds.SECRET, name).values().stream().map(Config::getCreatedAt),
+            Stacks.members(state, Kinds.CONFIG, name).values().stream().map(Config::getCreatedAt))
+        .flatMap(each -> each);
+  }
+
+  private static boolean mayHaveVolumes(ClusterState state, Stack stack) {
+    var name = stack.getSpec().getName();
+    return state.services().values().stream()
+            .anyMatch(each -> Stacks.owner(Kinds.SERVICE, each).equals(name))
+        || !StackVolumes.of(state, stack).isEmpty();
+  }
+
+  /// Removes the tags that are named after the stack, still lead to what it has deployed, and have
+  /// no user. The images then go like all without a tag and a user.
+  private static List<Change> untagged(ClusterState state, Stack stack) {
+    var tenant = new Tenant(Principals.LEADER, state);
+    var users = new ImageReferences(state);
+    var deployed =
+        stack.getRevisionsList().stream()
+            .flatMap(revision -> Stacks.definition(state, revision).getServicesList().stream())
+            .flatMap(each -> TaskImages.of(each.getSpec().getTaskTemplate()).stream())
+            .filter(ImageName::isValid)
+            .map(ImageName::parse)
+            .filter(name -> tenant.isNamedAfter(name, stack.getSpec().getName()))
+            .map(ImageName::toString)
+            .toList();
+    var changes = new ArrayList<Change>();
+    for (var image : state.objects(Kinds.IMAGE).values()) {
+      var tags =
+          image.getTagsList().stream()
+              .filter(tag -> deployed.contains(tag + "@" + image.getId()) && users.of(tag) == null)
+              .toList();
+      if (!tags.isEmpty()) {
+        changes.add(ImageAdmission.untagged(image, tags));
+      }
+    }
+    return changes;
   }
 }

@@ -8,10 +8,13 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackService;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Tenant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.TreeSet;
 
 /// Finds the volumes that go with a removed stack. Pure.
@@ -21,22 +24,31 @@ final class StackVolumes {
 
   private StackVolumes() {}
 
-  /// The volumes that the nodes list, that the stack's revisions declare under its prefix, and that
-  /// no service or job refers to.
+  /// The volumes that the nodes list, that the stack's revisions declare under its prefix and never
+  /// as external, and that no service or job refers to.
   static List<Placed> of(ClusterState state, Stack stack) {
-    var own = List.of(stack.getSpec().getName());
+    var own = stack.getSpec().getName();
     var tenant = new Tenant(Principals.LEADER, state);
     var specs =
         stack.getRevisionsList().stream()
             .flatMap(revision -> Stacks.definition(state, revision).getServicesList().stream())
-            .map(each -> withoutExternalVolumes(each.getSpec()))
+            .map(StackService::getSpec)
             .toList();
     var found = new ArrayList<Placed>();
     for (var node : state.nodes().values()) {
       var names = new TreeSet<>(node.getDescription().getVolumes().getWithDataList());
       names.addAll(node.getDescription().getVolumes().getWithoutDataList());
-      names.removeIf(name -> !tenant.owners(name, tenant.knownStacks()).equals(own));
-      names.removeIf(name -> specs.stream().noneMatch(spec -> mounts(spec, node, name)));
+      names.removeIf(name -> !name.startsWith(own + "_"));
+      names.removeIf(name -> !tenant.owners(name, tenant.knownStacks()).equals(List.of(own)));
+      if (names.isEmpty()) {
+        continue;
+      }
+      var declared = mounted(specs, node, false);
+      names.removeIf(
+          name ->
+              !declared.contains(name)
+                  && specs.stream().noneMatch(it -> AnonymousVolumes.isOf(name, it.getName())));
+      names.removeAll(mounted(specs, node, true));
       VolumeReferences.of(state, node, names)
           .getUsersList()
           .forEach(user -> names.remove(user.getVolume()));
@@ -45,19 +57,18 @@ final class StackVolumes {
     return found;
   }
 
-  /// The mount of an external volume lacks the stack's label.
-  private static ServiceSpec withoutExternalVolumes(ServiceSpec spec) {
-    var declared = spec.toBuilder();
-    var container = declared.getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
-    spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
-        .filter(mount -> mount.getVolumeOptions().containsLabels(Stacks.LABEL))
-        .forEach(container::addMounts);
-    return declared.build();
-  }
-
-  private static boolean mounts(ServiceSpec spec, Node node, String volume) {
-    var service = Service.newBuilder().setSpec(spec).build();
-    return AnonymousVolumes.isOf(volume, spec.getName())
-        || VolumeReferences.mounted(service, spec, node).containsKey(volume);
+  /// The specs' external volumes on a node, whose mounts lack the stack's label, or the others.
+  private static Set<String> mounted(List<ServiceSpec> specs, Node node, boolean external) {
+    var names = new HashSet<String>();
+    for (var spec : specs) {
+      var part = spec.toBuilder();
+      var container = part.getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
+      spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
+          .filter(mount -> mount.getVolumeOptions().containsLabels(Stacks.LABEL) != external)
+          .forEach(container::addMounts);
+      var service = Service.newBuilder().setSpec(spec).build();
+      names.addAll(VolumeReferences.mounted(service, part.build(), node).keySet());
+    }
+    return names;
   }
 }

@@ -8,19 +8,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.admission.Specs;
+import dev.skein.manager.backup.RestoredState;
+import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.ImageName;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeVolumeNames;
+import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.Stack;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
 import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ExpiringStacksTest extends StackWorld {
@@ -175,6 +185,145 @@ class ExpiringStacksTest extends StackWorld {
     world.passWorking(ofSeconds(5));
     assertThat(names()).containsExactly("shop_web");
     assertThat(stack()).isNull();
+  }
+
+  @Test
+  void aSecretThatDockersClientCreatesBeforeItsServicesStays() throws Rejection {
+    file.setExpireVolumes(true);
+    expireWithAVolume();
+    var secret = Config.newBuilder().setId("new");
+    secret.getSpecBuilder().setName("shop_key").putLabels(Stacks.LABEL, "shop");
+    world.change(ChangeSets.create(Kinds.SECRET, secret.build()));
+    nodeLists("shop_data", "other");
+    world.passWorking(ofSeconds(5));
+    assertThat(Stacks.members(world.state(), Kinds.SECRET, "shop")).containsOnlyKeys("shop_key");
+    assertThat(stack()).isNull();
+  }
+
+  @Test
+  void eachNewLeaderGoesOnWithAnExpiry() throws Rejection {
+    file.setExpireVolumes(true);
+    container("shop_web").addMounts(volume("shop_data", false));
+    expireAfter(ofHours(1));
+    var end = Times.instant(deployed().getExpiresAt());
+    nodeLists("shop_data");
+    world.changeLeader().pass(Duration.between(world.now(), end).minusSeconds(1));
+    assertThat(names()).containsExactly("shop_web");
+
+    // The leader commits only the first step.
+    world.elapse(ofSeconds(1));
+    ExpiringStacks.step(world.state(), stack(), world.now(), new ArrayList<>())
+        .forEach(world::change);
+    assertThat(names()).containsExactly("shop_web");
+    world.changeLeader().settle();
+    assertThat(names()).isEmpty();
+
+    world.changeLeader().passWorking(ofSeconds(30));
+    assertThat(StackVolumes.of(world.state(), stack())).hasSize(1);
+    nodeLists();
+    world.changeLeader().settle();
+    assertThat(stack()).isNull();
+    assertThat(world.state().objects(Kinds.STACK_DEFINITION).values()).isEmpty();
+  }
+
+  @Test
+  void aStackThatWaitsForItsVolumesDelaysNoOtherExpiry() throws Rejection {
+    file.setExpireVolumes(true);
+    container("shop_web").addMounts(volume("shop_data", false));
+    expireAfter(ofHours(1));
+    deployed();
+    nodeLists("shop_data");
+    for (var name : List.of("blog", "wiki", "mail")) {
+      var other = file.clone().setName(name).setExpiresAfter(Times.proto(ofHours(2)));
+      var spec = other.getContentBuilder().getServicesBuilder(0).getSpecBuilder();
+      spec.setName(name + "_web").getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
+      commit(admission().deploy(world.state(), other.build()));
+    }
+    world.passWorking(ofMinutes(5)).pass(ofHours(2));
+    assertThat(Stacks.counts(world.state(), Kinds.SERVICE)).isEmpty();
+  }
+
+  @Test
+  void aClockThatJumpsPastTheExpiryLeavesADayToNotice() throws Rejection {
+    expireAfter(ofDays(7));
+    deployed();
+    world.elapse(ofDays(30)).pass(ofHours(23));
+    assertThat(names()).containsExactly("shop_web");
+    world.pass(ofHours(1));
+    assertThat(names()).isEmpty();
+  }
+
+  @Test
+  void aRestoredStackGetsADayAndKeepsItsVolumes() throws Exception {
+    file.setExpireVolumes(true);
+    expireAfter(ofHours(1));
+    deployed();
+    var now = world.now().plus(ofMinutes(61));
+    var cluster = world.state().cluster().toBuilder();
+    cluster
+        .getRestorationBuilder()
+        .setIndex(world.state().index() + 1)
+        .setRestoredAt(Times.timestamp(now));
+    var restored =
+        RestoredState.of(
+            ClusterBackup.of(world.state(), world.now()),
+            RestoreRequest.getDefaultInstance(),
+            cluster.build(),
+            World.aNode("manager"));
+    var expiry = restored.byName(Kinds.STACK, "shop").getExpiry();
+    assertThat(Times.instant(expiry.getAt())).isEqualTo(now.plus(ofDays(1)));
+    assertThat(expiry.getVolumes()).isFalse();
+  }
+
+  @Test
+  void aVolumeThatHasBecomeExternalStays() throws Rejection {
+    container("shop_web").addMounts(volume("shop_data", false));
+    deployed();
+    container("shop_web").setMounts(0, volume("shop_data", true));
+    deployed();
+    nodeLists("shop_data");
+    commit(admission().remove(world.state(), "shop", true));
+    assertThat(StackVolumes.of(world.state(), stack())).isEmpty();
+  }
+
+  /// Lets a service of the stack run a new image of the cluster under the first of its tags.
+  private void runImage(String service, String digit, String... tags) {
+    var image = Image.newBuilder().setId("sha256:" + digit.repeat(64));
+    Stream.of(tags).forEach(tag -> image.addTags(ImageName.parse(tag).toString()));
+    world.change(ChangeSets.create(Kinds.IMAGE, image.build()));
+    spec(service).getTaskTemplateBuilder().setRuntime("container");
+    container(service).setImage(tags[0] + "@" + image.getId());
+  }
+
+  private Stream<String> tags() {
+    return world.state().objects(Kinds.IMAGE).values().stream()
+        .flatMap(image -> image.getTagsList().stream())
+        .map(tag -> ImageName.parse(tag).familiar());
+  }
+
+  @Test
+  void onlyTheTagsOfAnExpiringStacksOwnImagesGo() throws Rejection {
+    createByHand(Specs.named("shop-admin_web").toBuilder().putLabels(Stacks.LABEL, "shop-admin"));
+    runImage("shop_web", "1", "shop-web:latest");
+    runImage("shop_api", "2", "shop-api:latest", "shop-api:kept");
+    runImage("shop_base", "3", "base:1");
+    runImage("shop_tool", "4", "shop-admin-tool:1");
+    expireAfter(ofHours(1));
+    deployed();
+    commit(admission().remove(world.state(), "shop", true));
+    world.passWorking(ofSeconds(30)).pass(StoredImages.GRACE);
+    assertThat(tags()).containsExactlyInAnyOrder("shop-api:kept", "base:1", "shop-admin-tool:1");
+    assertThat(world.state().objects(Kinds.IMAGE).size()).isEqualTo(3);
+  }
+
+  @Test
+  void aStackThatNeverExpiredKeepsItsTags() throws Rejection {
+    runImage("shop_web", "1", "shop-web:latest");
+    deployed();
+    commit(admission().remove(world.state(), "shop", true));
+    world.passWorking(ofSeconds(30));
+    assertThat(stack()).isNull();
+    assertThat(tags()).containsExactly("shop-web:latest");
   }
 
   @Test

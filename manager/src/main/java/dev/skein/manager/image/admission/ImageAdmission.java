@@ -120,7 +120,8 @@ public final class ImageAdmission {
     return tags;
   }
 
-  private static Change untagged(Image image, Collection<String> tags) {
+  /// The change that takes these tags from the image.
+  public static Change untagged(Image image, Collection<String> tags) {
     var left = image.getTagsList().stream().filter(tag -> !tags.contains(tag)).toList();
     return ChangeSets.update(Kinds.IMAGE, image.toBuilder().clearTags().addAllTags(left).build());
   }

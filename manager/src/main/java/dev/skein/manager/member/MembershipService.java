@@ -73,7 +73,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
           if (request.getAdd()) {
             var member = RaftAddress.member(request.getRaftId(), request.getRaftAddr());
             var rpc = RaftAddress.member(request.getRaftId(), request.getAddr());
-            requireReachable(node, member);
+            requireReachable(node, RaftDialer.dialed(member));
             requireReachable(node, rpc);
             UnaryResponse.await(roster.admit(node.getId(), rpc.address(), member));
             state = store.state();
@@ -125,7 +125,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
   /// attempt to add it times out.
   private void requireReachable(Node node, RaftMember member)
       throws StatusException, InterruptedException {
-    var problem = RaftAddress.problem(RaftDialer.dialed(member));
+    var problem = RaftAddress.problem(member);
     if (problem != null) {
       UnaryResponse.await(roster.note(node.getId(), problem));
       throw UnaryResponse.statusOf(new StoreException.UnavailableException(problem, null));

@@ -1,6 +1,7 @@
 package dev.skein.cli.command.cluster;
 
 import dev.skein.api.json.ProtoJson;
+import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.cluster.NodePlanner.Place;
@@ -157,6 +158,11 @@ final class ClusterSetup {
             .setJoinToken(isManager ? tokens.getManager() : tokens.getWorker());
     try (var client = machine(place).client()) {
       client.post("/swarm/join", ProtoJson.toJson(request.build()));
+    } catch (ApiException e) {
+      // A slow machine goes on joining, and is awaited with the others.
+      if (!String.valueOf(e.getMessage()).startsWith("Timeout was reached")) {
+        throw e;
+      }
     }
     if (isOpen && !isManager) {
       update(

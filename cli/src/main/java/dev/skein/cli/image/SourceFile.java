@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -22,6 +23,7 @@ record SourceFile(Path path, String name, int mode, long size, long inode, Insta
   static final String ROOT = ".";
 
   private static final int TYPE = 0170000;
+  private static final byte[] FINDERS_START = {0, 0, 0, 1, 'B', 'u', 'd', '1'};
 
   static SourceFile of(Path path, String name) throws IOException {
     var stat = Files.readAttributes(path, "unix:mode,size,ino,ctime", LinkOption.NOFOLLOW_LINKS);
@@ -54,13 +56,13 @@ record SourceFile(Path path, String name, int mode, long size, long inode, Insta
     return text(Files.readSymbolicLink(path));
   }
 
-  /// A directory's entries, sorted by name. Without `.DS_Store`, which a Mac's Finder changes when
-  /// it shows a folder: each change would replace the tasks.
+  /// A directory's entries, sorted by name. Without the `.DS_Store` that a Mac's Finder changes
+  /// when it shows a folder: each change would replace the tasks.
   ///
   /// @throws AccessDeniedException if the user may not list it
   List<SourceFile> children() throws IOException {
     var children = new ArrayList<SourceFile>();
-    try (var entries = Files.newDirectoryStream(path, entry -> !entry.endsWith(".DS_Store"))) {
+    try (var entries = Files.newDirectoryStream(path, entry -> !isFinders(entry))) {
       for (var entry : entries) {
         var own = text(entry.getName(entry.getNameCount() - 1));
         try {
@@ -72,6 +74,18 @@ record SourceFile(Path path, String name, int mode, long size, long inode, Insta
     }
     children.sort(Comparator.comparing(SourceFile::name));
     return children;
+  }
+
+  /// Anything else of that name is the user's.
+  private static boolean isFinders(Path file) {
+    if (!file.endsWith(".DS_Store") || !Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
+      return false;
+    }
+    try (var in = Files.newInputStream(file)) {
+      return Arrays.equals(in.readNBytes(FINDERS_START.length), FINDERS_START);
+    } catch (IOException _) {
+      return false;
+    }
   }
 
   /// A path's bytes as UTF-8, whatever the locale is. Only its URI has them all.

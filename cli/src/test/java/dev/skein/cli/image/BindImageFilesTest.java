@@ -83,6 +83,17 @@ class BindImageFilesTest {
   }
 
   @Test
+  void onlyFindersOwnFileIsLeftOutWithoutAWord() throws IOException {
+    var site = site("one", 022);
+    var before = digest(site);
+    Files.writeString(site.resolve(".DS_Store"), "\0\0\0\1Bud1 the icons' places");
+    assertThat(digest(site)).isEqualTo(before);
+    var folder = Files.createDirectory(site.resolve("uploads/.DS_Store"));
+    Files.writeString(folder.resolve(".DS_Store"), "the user's notes");
+    assertThat(entries(site)).anyMatch(entry -> entry.startsWith("uploads/.DS_Store/.DS_Store "));
+  }
+
+  @Test
   void tooMuchIsRefusedWithoutReadingIt() throws IOException {
     try (var sparse = new RandomAccessFile(directory.resolve("large").toFile(), "rw")) {
       sparse.setLength(1L << 36);

@@ -50,7 +50,8 @@ abstract class LaptopStory extends ContainerLabStory {
             mkdir -p shop/site shop/image && cd shop
             cat /bin/busybox >image/busybox && chmod +x image/busybox
             printf 'FROM scratch\\nCOPY busybox /bin/sh\\n' >image/Dockerfile
-            for name in "$(printf 'site/s\\303\\274d')" site/.DS_Store key settings; do echo "$name" >"$name"; done
+            for name in "$(printf 'site/s\\303\\274d')" key settings; do echo "$name" >"$name"; done
+            printf '\\0\\0\\0\\1Bud1' >site/.DS_Store
             cat >compose.yaml <<END
             services:
               web:

@@ -1,6 +1,7 @@
 package dev.skein.cli.client;
 
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.UnknownHostException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -83,7 +84,11 @@ final class DaemonConnector {
           + (hasNoDaemon ? " " + DaemonAddress.CLUSTER_ADVICE : "");
     }
     if (endpoint instanceof DaemonAddress.Ssh) {
-      return String.valueOf(e.getMessage());
+      return e instanceof ConnectException
+          ? e.getMessage()
+              + " If that machine is down, name another manager with -H ssh://USER@HOST, or with"
+              + " 'skein context update'."
+          : String.valueOf(e.getMessage());
     }
     if (e instanceof FileSystemException file) {
       return "The TLS file %s %s."

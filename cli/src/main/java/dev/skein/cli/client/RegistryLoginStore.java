@@ -10,6 +10,7 @@ import dev.skein.model.RegistryAuths;
 import dev.skein.model.TextFile;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -132,8 +133,15 @@ public final class RegistryLoginStore {
   /// What the helper prints; "" if it has no such login.
   private String askHelper(String host, String action, String input) throws IOException {
     String program = "docker-credential-" + helper(host);
-    Process process =
-        new ProcessBuilder(program, action).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    Process process;
+    try {
+      process = new ProcessBuilder(program, action).redirectError(Redirect.INHERIT).start();
+    } catch (IOException e) {
+      throw new IOException(
+          "%s names the credential helper %s, which can't be started: install it, or remove it from credsStore or credHelpers there"
+              .formatted(file, program),
+          e);
+    }
     var result = Subprocess.of(process).input(input).outputLimit(ANSWER_BYTES_MAX).await();
     IOException unread = result.inputFailure();
     if (unread != null) {

@@ -9,6 +9,7 @@ import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
@@ -113,13 +114,15 @@ public final class SshChannel implements Closeable {
             "-fN",
             "-oControlMaster=yes",
             "-oControlPersist=60",
+            // A machine that loses its power, or a laptop that changes networks, closes nothing.
+            "-oServerAliveInterval=30",
             endpoint.prompts() ? "-oConnectTimeout=30" : "-oConnectTimeout=2");
     if (!endpoint.prompts()) {
       command.add(1, "-oBatchMode=yes");
     }
     Process master = start(command);
     if (!hasEnded(master, Integer.MAX_VALUE) || master.exitValue() != 0) {
-      throw new IOException("ssh could not log in.");
+      throw new ConnectException("ssh could not log in.");
     }
     return login;
   }

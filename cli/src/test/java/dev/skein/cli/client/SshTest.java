@@ -3,9 +3,12 @@ package dev.skein.cli.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
@@ -31,6 +34,19 @@ class SshTest {
             "--",
             "fd00::1",
             "skein '--host=unix:///run/a b;c' system dial-stdio");
+  }
+
+  @Test
+  void aMachineThatIsDownIsNamedWithAWayOut() throws IOException {
+    try (var refusing = new Socket()) {
+      refusing.bind(new InetSocketAddress("127.0.0.1", 0));
+      var host = "ssh://127.0.0.1:" + refusing.getLocalPort();
+      assertThatThrownBy(new DaemonConnector(DaemonAddress.parse(host), null)::connect)
+          .isInstanceOf(UnreachableException.class)
+          .hasMessageContainingAll(host, "ssh could not log in", "another manager");
+    } finally {
+      SshChannel.logOut();
+    }
   }
 
   @Test

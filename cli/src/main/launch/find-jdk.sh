@@ -14,6 +14,8 @@ find_jdk() {
     done <"$home/release"
   done
   java=$(command -v java 2>/dev/null) || java=
+  # A Mac's /usr/bin/java knows only the JDKs above. Without one it may open a dialog, and with JAVA_HOME=/usr it hangs.
+  [ "$java" != /usr/bin/java ] || [ ! -x /usr/libexec/java_home ] || java=
   if [ -n "$java" ]; then
     case $("$java" -version 2>&1) in *\"25[.\"]*) return 0 ;; esac
   fi

@@ -1,5 +1,5 @@
 # Starts the JVM that suits the command. A launcher sets self, scripts, target, chaos, java and the names
-# of the caches, and then sources this.
+# of the caches, and then sources this. That of the client's archive also sets platform.
 . "$scripts/jvm-flags.sh"
 
 # The JVM would open a file of its own in place of a closed input, and a command would send that file to a task.
@@ -61,9 +61,10 @@ case $command in
     case $command in stack | image | cp)
       cache=${client_cache%.aot}-stack.aot jars=$all_jars flags="$flags $stack_flags"
       # Without a locale, as in CI, Java finds no file and reads no variable with a character beyond ASCII.
-      case ${LC_ALL:-${LC_CTYPE:-${LANG:-C}}} in C | POSIX)
-        export LC_CTYPE=C.UTF-8 ${LC_ALL:+LC_ALL=C.UTF-8}
-        ;;
+      # On a Mac it always does, and Perl would complain of a locale that older releases lack.
+      case $platform:${LC_ALL:-${LC_CTYPE:-${LANG:-C}}} in
+        darwin-*) ;;
+        *:C | *:POSIX) export LC_CTYPE=C.UTF-8 ${LC_ALL:+LC_ALL=C.UTF-8} ;;
       esac
       ;;
     esac

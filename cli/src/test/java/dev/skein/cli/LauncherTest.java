@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Runs the launcher in a copy of a checkout whose Java is a script that prints its arguments.
 @Timeout(180)
 class LauncherTest {
-  private static final Path REPOSITORY = repository();
+  static final Path REPOSITORY = repository();
 
   @TempDir Path directory;
   private Path checkout;

@@ -34,14 +34,13 @@ public record PlainPath(Path path) implements PathHandle {
     return path.resolve(name).normalize();
   }
 
-  /// A Mac's disk would take `Makefile` for `makefile`, and lose one of the two.
+  /// A Mac's disk would take `Makefile` for `makefile`, or one encoding of `é` for the other, and
+  /// lose one of the two files. Only the directory's list tells which spelling it has.
   private Path replaceable(String name) throws IOException {
     var file = entry(name);
-    if (Files.exists(file, NOFOLLOW_LINKS)) {
-      var present = String.valueOf(file.toRealPath(NOFOLLOW_LINKS).getFileName());
-      if (!present.equals(name) && present.equalsIgnoreCase(name)) {
-        throw new IOException("this disk ignores case, and has " + present + " already");
-      }
+    if (Files.exists(file, NOFOLLOW_LINKS)
+        && FileTree.list(path).stream().noneMatch(each -> each.endsWith(name))) {
+      throw new IOException("this disk takes it for a file whose name differs in case or encoding");
     }
     return file;
   }

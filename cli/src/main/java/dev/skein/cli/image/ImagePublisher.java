@@ -50,12 +50,8 @@ public final class ImagePublisher {
     cache = new UserCache(context.environment(), context.now());
   }
 
-  /// Builds and pushes an image, unless the cluster has one from the same inputs.
-  public StoredImage build(BuildSpec build, boolean force) throws IOException {
-    return buildAll(List.of(build), force).getFirst();
-  }
-
-  /// As [#build], two at a time, and each after those that it starts from.
+  /// Builds and pushes the images that the cluster lacks for their inputs: two at a time, and each
+  /// after those that it starts from.
   ///
   /// @return the images in the order of `builds`
   public List<StoredImage> buildAll(List<BuildSpec> builds, boolean force) throws IOException {

@@ -97,7 +97,8 @@ final class BuiltProject {
     try (var client = manager.client()) {
       var nodes = new NodePlatforms(client.list("/nodes", Node.getDefaultInstance()));
       return new ImagePublisher(context, client, false)
-          .build(nodes.target(build, List.of()), false);
+          .buildAll(List.of(nodes.target(build, List.of())), false)
+          .getFirst();
     }
   }
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Path;
@@ -39,7 +40,7 @@ class SshTest {
   @Test
   void aMachineThatIsDownIsNamedWithAWayOut() throws IOException {
     try (var refusing = new Socket()) {
-      refusing.bind(new InetSocketAddress("127.0.0.1", 0));
+      refusing.bind(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0));
       var host = "ssh://127.0.0.1:" + refusing.getLocalPort();
       assertThatThrownBy(new DaemonConnector(DaemonAddress.parse(host), null)::connect)
           .isInstanceOf(UnreachableException.class)

@@ -135,6 +135,9 @@ record TunnelTraffic(
       leaving.addAll(List.of(wireGuard, "tcp dport %s accept".formatted(rpcPorts)));
       leaving.add("tcp sport %d accept".formatted(rpc.own()));
       leaving.addAll(List.of(ports.formatted("dport"), ports.formatted("sport")));
+    } else {
+      // A connection keeps its mark from an earlier tunnel, and this one may not work yet.
+      arriving.add("ct direction original ct mark %d ct mark set 0".formatted(INSIDE));
     }
     return Map.of(
         "listeners", closed(link, table.isOn() ? listeners() : List.of()),

@@ -167,10 +167,11 @@ final class Restic implements AutoCloseable {
   }
 
   /// The flags of `restore` that leave SELinux's labels to a node that assigns them in `target`.
-  /// restic has them from 0.18 on; see [ResticProcess] for 0.17.
+  /// restic has them from 0.18 on. It matches names like paths, so the first pattern alone would
+  /// also drop `user.a/security.selinux`.
   List<String> labelFlags(Path target) throws IOException, InterruptedException {
     return SelinuxLabel.isAssignedIn(target) && restoreHas("--exclude-xattr")
-        ? List.of("--exclude-xattr=" + SelinuxLabel.ATTRIBUTE)
+        ? List.of("--exclude-xattr=" + SelinuxLabel.ATTRIBUTE, "--exclude-xattr=!*/*")
         : List.of();
   }
 

@@ -20,7 +20,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -51,16 +50,15 @@ final class ResticProcess {
           Map.entry(
               "Permission denied \\(", "the server refuses the SSH key, or it has a passphrase"),
           Map.entry("Access Denied|Access Key Id|signature we calc", "the server refuses the keys"),
+          // After this error restic verifies nothing, and hides the file's further errors.
+          Map.entry(
+              "xattr\\.L(Remove|Set) .* security\\.selinux: ",
+              "SELinux keeps restic from changing labels: install restic 0.18 or later"),
           Map.entry("x509:", "the server's certificate is not trusted"),
           Map.entry("no space left|quota exceeded", "a disk is full"),
           Map.entry(
               "dial tcp|net/http: .*timeout|ssh: (connect|Could not)",
               "the server can't be reached"));
-
-  /// restic 0.17 tries to remove the labels that SELinux gives to restored files, and can't be told
-  /// not to. It restores everything else, and ends with the number of its errors.
-  private static final Pattern LABEL_STAYS =
-      Pattern.compile("ignoring error for .*: xattr\\.LRemove .* security\\.selinux: [a-z ]+");
 
   /// Another run has a lock that excludes this one.
   static final class Locked extends IOException {
@@ -99,7 +97,6 @@ final class ResticProcess {
   private volatile String unread = "";
   private volatile boolean vanished;
   private volatile boolean hopeless;
-  private final AtomicLong labelsLeft = new AtomicLong();
 
   /// @param silence hears every second whether the server has been silent for a while
   ResticProcess(ProcessBuilder builder, Path sshLog, String server, Consumer<Boolean> silence)
@@ -141,8 +138,7 @@ final class ResticProcess {
       }
       // ssh shares the pipe, and may outlive restic.
       errors.completeOnTimeout(true, 5, TimeUnit.SECONDS).join();
-      var onlyLabels = said.contains("Fatal: There were " + labelsLeft + " errors");
-      var code = onlyLabels ? 0 : process.exitValue();
+      var code = process.exitValue();
       if (code != 0 && !(isBackup && code == INCOMPLETE)) {
         throw failure("restic has failed with exit code " + code);
       }
@@ -167,10 +163,6 @@ final class ResticProcess {
   }
 
   private void hear(String whole) {
-    if (LABEL_STAYS.matcher(whole).matches()) {
-      labelsLeft.incrementAndGet();
-      return;
-    }
     var line = UserText.oneLine(whole.substring(0, Math.min(whole.length(), 400)).strip());
     if (line.startsWith("error:") && whole.endsWith("no such file or directory")) {
       vanished = true;

@@ -134,12 +134,13 @@ class ResticBackupsTest {
   }
 
   /// Under SELinux, restored files get a label that restic may not remove. Here a directory has one
-  /// beforehand, and restic lacks the capability.
+  /// beforehand.
   @Test
   void labelsOfSelinuxFailNoRestore() throws Exception {
     var data = lab.data("labelled");
     Files.setAttribute(
         Files.writeString(data.resolve("file"), "one"), "user:colour", new byte[] {1});
+    Libc.call("setxattr", data, "user.a/" + SelinuxLabel.ATTRIBUTE, "b", 1, 0);
     var snapshot = lab.backUp(lab.stopped("labelled")).getSnapshots(0);
     var staging = directory.resolve("staging");
     var copy = Files.createDirectories(staging.resolve("copy/_data"));
@@ -153,15 +154,24 @@ class ResticBackupsTest {
 
     assertThat(SelinuxLabel.isAssignedIn(copy)).isTrue();
     assertThat((byte[]) Files.getAttribute(copy.resolve("file"), "user:colour")).containsExactly(1);
+    assertThat(Libc.call("getxattr", copy, "user.a/" + SelinuxLabel.ATTRIBUTE, 0, 0)).isOne();
+  }
 
-    // Without the flag, restic 0.18 does what 0.17 does.
-    Files.delete(copy.resolve("file"));
+  /// The words are those of restic 0.17, which has no flag for labels.
+  @Test
+  void aRestoreThatStumblesOverLabelsFailsAndNamesTheRepair() throws Exception {
     var script =
-        "exec setpriv --bounding-set=-sys_admin restic restore --target=. " + snapshot.getId();
-    var restic = lab.shell(staging.resolve("copy"), script).redirectErrorStream(false);
-    new ResticProcess(restic, Path.of("/dev/null"), "", _ -> {})
-        .await(out -> out.lines().count(), Duration.ofMinutes(1), _ -> {});
-    assertThat(copy.resolve("file")).hasContent("one");
+        """
+        echo 'ignoring error for /a: xattr.LRemove /v/a security.selinux: permission denied' >&2
+        echo 'Fatal: There were 1 errors' >&2
+        exit 1
+        """;
+    var restic =
+        new ResticProcess(
+            new ProcessBuilder("sh", "-c", script), Path.of("/dev/null"), "", _ -> {});
+    assertThatThrownBy(
+            () -> restic.await(out -> out.lines().count(), Duration.ofMinutes(1), _ -> {}))
+        .hasMessageContaining("install restic 0.18 or later");
   }
 
   @Test

@@ -48,24 +48,38 @@ final class HostCapabilities {
         .toList();
   }
 
-  /// The highest limit of open files that can be set.
+  /// The highest limit of open files that can be set. The daemon's own limit stands in if
+  /// [#knownOpenFilesMax] is empty.
   static long openFilesMax() {
-    return RAISES_LIMITS
-        ? Long.parseLong(words("sys/fs/nr_open", "").getFirst())
-        : Inherited.OPEN_FILES;
+    return knownOpenFilesMax().orElseGet(() -> hardOpenFiles("self").orElseThrow());
   }
 
-  /// Holds containerd's hard limit, which is read when the first container starts. The daemon's own
-  /// limit stands in if it can't see containerd's process.
-  private static final class Inherited {
-    static final long OPEN_FILES =
-        ProcessHandle.allProcesses()
-            .filter(process -> process.info().command().orElse("").endsWith("/containerd"))
-            .flatMap(process -> ProcFs.table(process.pid() + "/limits").stream())
-            .filter(line -> line.startsWith("Max open files"))
-            .map(line -> Long.valueOf(line.split("\\s+", -1)[4]))
-            .min(Long::compare)
-            .orElseGet(() -> Long.valueOf(words("self/limits", "Max open files").get(4)));
+  /// Empty if the maximum is containerd's hard limit, and the daemon can't see that process. It is
+  /// read each time, because containerd may have restarted with another limit.
+  static Optional<Long> knownOpenFilesMax() {
+    return RAISES_LIMITS
+        ? Optional.of(Long.valueOf(words("sys/fs/nr_open", "").getFirst()))
+        : openFilesOf("containerd");
+  }
+
+  /// The lowest hard limit among root's processes of this name, except those in containers.
+  static Optional<Long> openFilesOf(String name) {
+    return ProcessHandle.allProcesses()
+        .map(ProcessHandle::pid)
+        .filter(pid -> ProcFs.table(pid + "/comm").equals(List.of(name)))
+        .filter(
+            pid ->
+                ProcFs.table(pid + "/status")
+                    .containsAll(List.of("Uid:\t0\t0\t0\t0", "NSpid:\t" + pid)))
+        .flatMap(pid -> hardOpenFiles(pid.toString()).stream())
+        .min(Long::compare);
+  }
+
+  private static Optional<Long> hardOpenFiles(String process) {
+    return ProcFs.table(process + "/limits").stream()
+        .filter(line -> line.startsWith("Max open files"))
+        .map(line -> Long.valueOf(line.split("\\s+", -1)[4]))
+        .findFirst();
   }
 
   /// The highest limit of locked memory that can be set, in bytes; -1 is unlimited.

@@ -88,7 +88,9 @@ public final class SecurityProfile {
     spec.getAsJsonObject("root").addProperty("readonly", container.getReadOnly());
     var limits = new JsonArray();
     container.getUlimitsList().forEach(limit -> limits.add(rlimit(limit)));
-    if (container.getUlimitsList().stream().noneMatch(limit -> limit.getName().equals("nofile"))) {
+    // A default that exceeds containerd's limit would keep every container from starting.
+    if (container.getUlimitsList().stream().noneMatch(limit -> limit.getName().equals("nofile"))
+        && HostCapabilities.knownOpenFilesMax().isPresent()) {
       limits.add(rlimit(OPEN_FILES));
     }
     process.add("rlimits", limits);

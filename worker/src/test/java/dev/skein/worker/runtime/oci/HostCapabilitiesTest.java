@@ -1,10 +1,14 @@
 package dev.skein.worker.runtime.oci;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -17,5 +21,39 @@ class HostCapabilitiesTest {
     var counters = Files.createDirectories(processors.resolve("cpu12/thermal_throttle"));
     assertThat(HostCapabilities.thermalCounters(processors)).containsExactly(counters.toString());
     assertThat(HostCapabilities.thermalCounters(processors.resolve("missing"))).isEmpty();
+  }
+
+  @Test
+  @Tag("root")
+  void theLimitOfOpenFilesIsThatOfRootsPresentProcess(@TempDir Path directory) throws Exception {
+    var name = "sh" + ProcessHandle.current().pid();
+    var shell = Files.copy(Path.of("/bin/sh"), directory.resolve(name)).toString();
+    Files.setAttribute(directory, "unix:mode", 0755);
+    var started = new ArrayList<Process>();
+    try {
+      started.add(limited(100, "setpriv", "--reuid=65534", shell));
+      started.add(limited(200, "unshare", "--pid", "--fork", shell));
+      assertThat(HostCapabilities.openFilesOf(name)).isEmpty();
+      started.add(limited(400, shell));
+      assertThat(HostCapabilities.openFilesOf(name)).contains(400L);
+      started.add(limited(300, shell));
+      // As an upgrade of the package does.
+      Files.delete(Path.of(shell));
+      assertThat(HostCapabilities.openFilesOf(name)).contains(300L);
+    } finally {
+      for (var process : started) {
+        process.getOutputStream().close();
+        process.waitFor();
+      }
+    }
+  }
+
+  /// Starts a shell that runs until its input ends.
+  private static Process limited(int files, String... shell) throws IOException {
+    var command = new ArrayList<>(List.of(shell));
+    command.addAll(List.of("-c", "ulimit -n " + files + " && echo up && read -r line"));
+    var process = new ProcessBuilder(command).start();
+    assertThat(process.inputReader(UTF_8).readLine()).isEqualTo("up");
+    return process;
   }
 }

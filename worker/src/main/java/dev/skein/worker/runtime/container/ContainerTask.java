@@ -189,8 +189,7 @@ final class ContainerTask extends StartedTask {
         if (adopted && engine.isUnstarted(process())) {
           engine.start(process());
         }
-        var status = engine.await(process(), null).getExitStatus();
-        return note(status, services.containment().oomKilled(id()));
+        return note(awaitCode(), services.containment().oomKilled(id()));
       } catch (ContainerdException e) {
         if (!e.isNotFound()) {
           throw e;
@@ -203,6 +202,23 @@ final class ContainerTask extends StartedTask {
       }
     }
     return noted();
+  }
+
+  /// From 1.7 on, a starting containerd discards the containers that have ended, with their exit
+  /// codes. So the shim is asked as soon as containerd is away.
+  private int awaitCode() throws IOException {
+    try {
+      return engine.await(process(), null).getExitStatus();
+    } catch (ContainerdException e) {
+      if (!e.isUnknown() || services.closed().get()) {
+        throw e;
+      }
+      var code = engine.awaitAtShim(process());
+      if (code.isEmpty() || services.closed().get()) {
+        throw e;
+      }
+      return code.getAsInt();
+    }
   }
 
   private TaskExit lost(String reason) {

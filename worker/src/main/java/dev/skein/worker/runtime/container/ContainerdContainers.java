@@ -31,6 +31,7 @@ import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.containerd.Containerd;
 import dev.skein.worker.containerd.ContainerdException;
+import dev.skein.worker.containerd.Shim;
 import dev.skein.worker.image.store.ContentStore;
 import dev.skein.worker.volume.store.BaseImageRecord;
 import io.grpc.StatusRuntimeException;
@@ -44,6 +45,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -223,6 +225,13 @@ final class ContainerdContainers implements AutoCloseable {
   WaitResponse await(ProcessRequest process, @Nullable Duration limit) throws IOException {
     return containerd()
         .call("tasks.v1.Tasks/Wait", process, WaitResponse.getDefaultInstance(), limit);
+  }
+
+  /// Waits for a started container without containerd. Empty if its shim does not tell the code.
+  OptionalInt awaitAtShim(ProcessRequest process) {
+    return sockets.stream()
+        .flatMapToInt(socket -> Shim.await(socket, namespace, process).stream())
+        .findFirst();
   }
 
   /// Sends a signal to a process; does nothing when it has ended.

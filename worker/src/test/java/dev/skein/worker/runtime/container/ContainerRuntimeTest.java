@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.ProcFs;
-import dev.skein.host.process.Programs;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.CommandResult;
@@ -17,7 +16,6 @@ import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -322,17 +320,13 @@ class ContainerRuntimeTest {
     ContainerLab.await(
         () -> lab.runtime().describe().missing().startsWith("containerd does not answer: "));
     Files.createFile(roots.getFirst().resolve("go"));
-    ContainerLab.await(() -> !Files.exists(Path.of("/proc/" + unseen.pid())));
+    // From 1.7 on, containerd would discard the code when it starts.
+    ContainerLab.await(() -> lab.directoryOf("unseen").hasEnded());
     lab.startContainerd();
     Files.createFile(roots.getLast().resolve("go"));
 
     assertThat(ContainerLab.exitOf(survivor).code()).isEqualTo(9);
-    if (Programs.output("containerd", "--version").contains(" 1.6.")) {
-      assertThat(ContainerLab.exitOf(unseen).code()).isEqualTo(9);
-    } else {
-      // Later versions remove an ended container when they start.
-      assertThat(ContainerLab.exitOf(unseen).message()).contains("ended while containerd was down");
-    }
+    assertThat(ContainerLab.exitOf(unseen).code()).isEqualTo(9);
     ContainerLab.await(() -> lab.runtime().describe().missing().isEmpty());
   }
 

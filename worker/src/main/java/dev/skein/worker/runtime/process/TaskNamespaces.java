@@ -1,5 +1,8 @@
 package dev.skein.worker.runtime.process;
 
+import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+
 import dev.skein.host.net.Namespace;
 import dev.skein.overlay.dns.ResolverOptions;
 import dev.skein.worker.runtime.StartResources.Network;
@@ -20,12 +23,28 @@ final class TaskNamespaces {
   private static final String NAMESPACE = "network";
   private static final String RESOLVER = "resolv.conf";
   private static final Path NODE_RESOLVER = Path.of("/etc/resolv.conf");
-  private static final String MOUNT = "mount -n --bind \"$0\" " + NODE_RESOLVER + " && exec \"$@\"";
+
+  /// A bind mount needs its target. On a node without the file, a layer over `/etc` adds it, and
+  /// leaves the node's own `/etc` as it is.
+  private static final String MOUNT =
+      """
+      if [ -e /etc/resolv.conf ]; then mount -n --bind "$0" /etc/resolv.conf
+      else (cd "${0%/*}" && mount -n -t overlay -o lowerdir=etc:/etc overlay /etc)
+      fi && exec "$@"
+      """;
 
   private TaskNamespaces() {}
 
   static void note(TaskDirectory directory, Network network) throws IOException {
-    var lines = new ArrayList<>(Files.readAllLines(NODE_RESOLVER, StandardCharsets.ISO_8859_1));
+    note(directory, network, NODE_RESOLVER);
+  }
+
+  /// @param ofNode the node's `resolv.conf`; a missing one counts as empty
+  static void note(TaskDirectory directory, Network network, Path ofNode) throws IOException {
+    var lines = new ArrayList<String>();
+    if (Files.exists(ofNode)) {
+      lines.addAll(Files.readAllLines(ofNode, StandardCharsets.ISO_8859_1));
+    }
     lines.removeIf(line -> line.startsWith("nameserver"));
     network.nameServers().forEach(server -> lines.add("nameserver " + server));
     var resolver =
@@ -33,6 +52,9 @@ final class TaskNamespaces {
             directory.path().resolve(RESOLVER),
             ResolverOptions.complete(lines, network.addresses()));
     Files.setPosixFilePermissions(resolver, PosixFilePermissions.fromString("rw-r--r--"));
+    var layer = Files.createDirectories(directory.path().resolve("etc"));
+    Files.setPosixFilePermissions(layer, PosixFilePermissions.fromString("rwxr-xr-x"));
+    Files.copy(resolver, layer.resolve(RESOLVER), COPY_ATTRIBUTES, REPLACE_EXISTING);
     Files.writeString(directory.path().resolve(NAMESPACE), network.namespace().toString());
   }
 

@@ -2,7 +2,6 @@ package dev.skein.cli.progress;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.SshChannel;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -34,7 +33,6 @@ public record RollingRun(String noun, String command, Duration interval, Duratio
     var poller = Poller.armed(context, interval.toNanos(), () -> duringRestarts(current));
     poller.startingWith(begun).toleratingSilence(patience.toNanos(), client);
     String shown = "";
-    SshChannel.hideMessages(true);
     try {
       while (poller.next()) {
         Progress now = poller.answer();
@@ -57,8 +55,6 @@ public record RollingRun(String noun, String command, Duration interval, Duratio
       context.err().println("The " + noun + " continues: see '" + command + "'.");
     } catch (UnreachableException e) {
       context.err().println(e.getMessage() + "\nRun '" + command + "' on another manager.");
-    } finally {
-      SshChannel.hideMessages(false);
     }
     return ExitCode.UNKNOWN;
   }

@@ -1,6 +1,7 @@
 package dev.skein.cli.command.node;
 
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.SshChannel;
 import dev.skein.cli.command.task.NodeLookup;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -32,7 +33,8 @@ final class NodeRebootCommand {
     return Leaf.of(
             "[OPTIONS] [NODE...]",
             "Reboot machines one at a time: workers, managers, then the leader. Each node is"
-                + " drained first, and the next waits until the services are whole again. Without"
+                + " drained first, and the next waits until the services are whole again. Its"
+                + " tasks are replaced, and keep only what is in lasting volumes. Without"
                 + " nodes, follow the running reboot or show how the last one ended.")
         .flags(
             Flag.bool("all", "Reboot all nodes"),
@@ -52,8 +54,13 @@ final class NodeRebootCommand {
       throw new UsageException("this swarm has had no reboot: name nodes, or give --all");
     }
     var patience = Times.duration(reboot.getTimeout()).multipliedBy(SILENT_TIMEOUTS_MAX);
-    return new RollingRun("reboot", "skein node reboot", LOOK_AGAIN, patience)
-        .follow(context, arguments, client, progress(reboot), () -> progress(current(client)));
+    SshChannel.hideMessages(true);
+    try {
+      return new RollingRun("reboot", "skein node reboot", LOOK_AGAIN, patience)
+          .follow(context, arguments, client, progress(reboot), () -> progress(current(client)));
+    } finally {
+      SshChannel.hideMessages(false);
+    }
   }
 
   /// Starts or stops a reboot if the arguments ask for that, and returns the reboot to follow.

@@ -135,6 +135,13 @@ class OperationsTest {
   }
 
   @Test
+  void aLeaderWithoutRebootsIsNamedAsTheCause() throws Exception {
+    var answer = client.request("POST", "/skein/v1/swarm/reboot", "{\"All\":true}");
+    assertThat(answer.status()).isEqualTo(501);
+    assertThat(answer.message()).contains("older version, which can't reboot nodes");
+  }
+
+  @Test
   void aLeaderWithoutRoutesIsNamedAsTheCause() throws Exception {
     for (var path : List.of("/skein/v1/routes", "/skein/v1/routes/ca")) {
       var answer = client.get(path);

@@ -51,7 +51,8 @@ public record NodeEndpoints(ControlClient control, LocalNode node) {
             .answers(ReplyFormat.view(UpdateWarnings.class), this::remove),
         operation("POST /skein/v1/swarm/reboot", "node.reboot", ADMIN)
             .takes(RebootRequest.class)
-            .answers(RebootResponse.class, this::reboot),
+            .answers(RebootResponse.class, this::reboot)
+            .needsNewLeader("can't reboot nodes: run \"skein swarm upgrade\" first"),
         operation("POST /skein/v1/nodes/{id}/lead", "node.lead", ADMIN)
             .answersEmpty(200, this::lead));
   }

@@ -17,7 +17,6 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
-import dev.skein.proto.v1.RebootState;
 import dev.skein.proto.v1.Restoration;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.VolumeClaim;
@@ -55,11 +54,8 @@ public final class RestoredState {
         Objects.requireNonNull(backup.state().cluster()).toBuilder()
             .setFeatureLevel(FeatureLevels.PROGRAM)
             .clearUpgrade()
+            .clearReboot()
             .clearBackupStatus();
-    if (Reboots.isRunning(cluster.getReboot())) {
-      // The new leader ends the drain, and orders no reboot.
-      cluster.getRebootBuilder().setState(RebootState.REBOOT_STATE_DRAINING).setStopping(true);
-    }
     if (request.getDropNodes()) {
       cluster.setRootCa(RootAuthority.create(now, random)).clearRootRotation().clearRemovedNodes();
     }
@@ -89,7 +85,7 @@ public final class RestoredState {
   }
 
   /// Returns the restored swarm's first state. Tasks are unchanged: the planners replace those of
-  /// dropped nodes.
+  /// dropped nodes. A reboot is forgotten, and so is its drain.
   ///
   /// @param cluster from [#cluster]
   /// @param self the new manager. It inherits labels, availability and volume claims from the node
@@ -104,7 +100,8 @@ public final class RestoredState {
     var heir = self.toBuilder();
     var replacedIds = new HashSet<String>();
     var restored = cluster;
-    for (var node : VolumeClaimHolders.of(backup.state())) {
+    for (var holder : VolumeClaimHolders.of(backup.state())) {
+      var node = Reboots.undrained(holder, Reboots.of(backup.state()));
       var isMember = backup.state().node(node.getId()) != null;
       var replaced = isMember && isReplaced(node, self);
       var awaited = List.<VolumeClaim>of();

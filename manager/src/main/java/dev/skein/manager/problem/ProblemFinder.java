@@ -30,6 +30,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /// Derives the one list of problems. Causes come before what follows from them, and the worst come
 /// first. Pure.
@@ -101,17 +102,18 @@ public final class ProblemFinder {
 
   /// A mute of a cause also covers what follows from it.
   private static List<Problem> muted(List<Problem> problems, ClusterState state, Instant now) {
-    var mutes = new ArrayList<>(AlertMutes.active(state, now));
-    mutes.addAll(Reboots.mutes(state, now));
+    var mutes = AlertMutes.active(state, now);
     var byId = new HashMap<String, Problem>();
     problems.forEach(each -> byId.put(each.getId(), each));
     var result = new ArrayList<Problem>();
     for (var problem : problems) {
       var cause = byId.getOrDefault(problem.getCausedBy(), problem);
       var shown = problem.toBuilder();
-      mutes.stream()
-          .filter(mute -> AlertMutes.matches(mute, problem) || AlertMutes.matches(mute, cause))
-          .map(AlertMute::getUntil)
+      var asked =
+          mutes.stream()
+              .filter(mute -> AlertMutes.matches(mute, problem) || AlertMutes.matches(mute, cause))
+              .map(AlertMute::getUntil);
+      Stream.concat(asked, Reboots.mutedUntil(state, cause, now).stream())
           .max(Times::compare)
           .ifPresent(shown::setMutedUntil);
       result.add(shown.build());

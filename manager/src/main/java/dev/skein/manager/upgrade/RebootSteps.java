@@ -1,8 +1,6 @@
 package dev.skein.manager.upgrade;
 
-import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_ACTIVE;
 import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_DRAIN;
-import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_PAUSE;
 import static dev.skein.proto.v1.RebootState.REBOOT_STATE_COMPLETED;
 import static dev.skein.proto.v1.RebootState.REBOOT_STATE_DRAINING;
 import static dev.skein.proto.v1.RebootState.REBOOT_STATE_FAILED;
@@ -30,6 +28,7 @@ import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -40,6 +39,9 @@ import java.util.stream.Stream;
 final class RebootSteps {
   /// The cluster must be healthy for this long before the next node's turn.
   private static final Duration MONITOR = Duration.ofSeconds(10);
+
+  /// A node reports a peer only after the peer has been silent in the tunnel for 12 seconds.
+  private static final Duration MONITOR_ENCRYPTED = Duration.ofSeconds(20);
 
   private static final int INTERRUPTED_MAX = 500;
   private static final int NAMED_MAX = 20;
@@ -96,19 +98,15 @@ final class RebootSteps {
       end(REBOOT_STATE_STOPPED, "Stopped on request.");
     } else {
       var stranded = new StrandedReplicas(state, node, now);
-      obstacle(node, stranded).ifPresentOrElse(why -> await(node, why), () -> beginDrain(node));
+      obstacle(node, stranded)
+          .ifPresentOrElse(why -> await(node, why), () -> beginDrain(node, stranded));
     }
   }
 
-  private void beginDrain(Node node) {
+  private void beginDrain(Node node, StrandedReplicas stranded) {
     enter(REBOOT_STATE_DRAINING, node, "draining");
-    reboot.setNodeId(node.getId()).setBaseline(health(node).baseline());
-    var interrupted =
-        Stream.concat(
-            new StrandedReplicas(state, node, now).services().stream(),
-            reboot.getInterruptedList().stream());
-    var names = interrupted.distinct().limit(INTERRUPTED_MAX).toList();
-    reboot.clearInterrupted().addAllInterrupted(names);
+    reboot.setNodeId(node.getId()).setBaseline(health(node).baseline()).clearStranded();
+    note(stranded);
     var spec = node.getSpec();
     if (!isDrained(node)) {
       reboot.setDrained(true).setPaused(!NodeStates.isActive(node));
@@ -119,6 +117,17 @@ final class RebootSteps {
     }
   }
 
+  /// Notes the services whose problems are to be expected.
+  private void note(StrandedReplicas stranded) {
+    var ofTurn = union(stranded.services(), reboot.getStrandedList());
+    var ofAll = union(ofTurn, reboot.getInterruptedList());
+    reboot.clearStranded().addAllStranded(ofTurn).clearInterrupted().addAllInterrupted(ofAll);
+  }
+
+  private static List<String> union(Collection<String> first, List<String> rest) {
+    return Stream.concat(first.stream(), rest.stream()).distinct().limit(INTERRUPTED_MAX).toList();
+  }
+
   private void drain(Node node) {
     if (!isDrained(node)) {
       end(
@@ -127,7 +136,7 @@ final class RebootSteps {
     } else {
       var stranded = new StrandedReplicas(state, node, now);
       var why = obstacle(node, stranded).or(() -> leaving(node, stranded)).or(this::arriving);
-      why.ifPresentOrElse(text -> await(node, text), () -> beginBoot(node));
+      why.ifPresentOrElse(text -> await(node, text), () -> beginBoot(node, stranded));
     }
   }
 
@@ -168,7 +177,8 @@ final class RebootSteps {
     return Optional.empty();
   }
 
-  private void beginBoot(Node node) {
+  private void beginBoot(Node node, StrandedReplicas stranded) {
+    note(stranded);
     enter(REBOOT_STATE_REBOOTING, node, "rebooting" + unlockAdvice(node));
     reboot.setBootId(node.getDescription().getBoot().getId());
   }
@@ -189,7 +199,9 @@ final class RebootSteps {
     } else {
       var left = remaining().map(Node::getId).filter(id -> !id.equals(node.getId())).toList();
       reboot.clearNodeIds().addAllNodeIds(left);
-      var lost = health(node).lostCapability(reboot.getBaseline());
+      var health = health(node);
+      var before = reboot.getBaseline();
+      var lost = health.lostCapability(before).or(() -> health.lostTunnel(before));
       lost.ifPresentOrElse(why -> await(node, why), () -> beginRecovery(node));
     }
   }
@@ -205,38 +217,26 @@ final class RebootSteps {
   }
 
   private void recover(Node node) {
-    var worse = health(node).regression(reboot.getBaseline());
+    var health = health(node);
+    var before = reboot.getBaseline();
+    var worse = health.regression(before).or(() -> health.lostTunnel(before));
+    var monitor = health.isEncrypted() ? MONITOR_ENCRYPTED : MONITOR;
     if (worse.isPresent()) {
       reboot.clearHealthySince();
       await(node, worse.get());
     } else if (!reboot.hasHealthySince()) {
       reboot.setHealthySince(Times.timestamp(now)).setMessage(NodeNames.of(node) + ": watching");
-    } else if (!now.isBefore(Times.instant(reboot.getHealthySince()).plus(MONITOR))) {
+    } else if (!now.isBefore(Times.instant(reboot.getHealthySince()).plus(monitor))) {
       enter(REBOOT_STATE_WAITING, node, "done");
       reboot.clearNodeId().clearHealthySince();
     }
   }
 
-  /// Gives the node its settings back, except for those that a user has changed meanwhile.
   private void endDrain(Node node) {
-    if (!reboot.getDrained()) {
-      return;
+    if (reboot.getDrained()) {
+      changes.add(ChangeSets.update(Reboots.undrained(node, reboot.build())));
+      reboot.clearDrained().clearPaused().clearDrainDeadline();
     }
-    var restored = node.toBuilder();
-    var spec = restored.getSpecBuilder();
-    if (isDrained(node)) {
-      restored.clearDrainStartedAt();
-      spec.setAvailability(reboot.getPaused() ? NODE_AVAILABILITY_PAUSE : NODE_AVAILABILITY_ACTIVE);
-      spec.clearMoveVolumes();
-    }
-    if (spec.getDrainDeadline().equals(Times.proto(Reboots.DRAIN_DEADLINE))) {
-      spec.clearDrainDeadline();
-      if (reboot.hasDrainDeadline()) {
-        spec.setDrainDeadline(reboot.getDrainDeadline());
-      }
-    }
-    changes.add(ChangeSets.update(restored.build()));
-    reboot.clearDrained().clearPaused().clearDrainDeadline();
   }
 
   private void await(Node node, String why) {

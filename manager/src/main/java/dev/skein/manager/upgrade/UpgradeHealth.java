@@ -3,6 +3,7 @@ package dev.skein.manager.upgrade;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.Mode;
 import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Capability;
@@ -10,6 +11,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.UpgradeBaseline;
 import dev.skein.state.ClusterState;
 import java.util.Map;
@@ -64,6 +66,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
   UpgradeBaseline baseline() {
     var baseline = UpgradeBaseline.newBuilder();
     troubles().forEach((key, trouble) -> baseline.putTroubles(key, trouble.size()));
+    tunnelTroubles().keySet().forEach(key -> baseline.putTroubles(key, 1));
     replicas()
         .filter(task -> task.getRestartStreak() == 0)
         .limit(TASKS_MAX)
@@ -94,6 +97,39 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
       }
     }
     return Optional.empty();
+  }
+
+  /// Describes a part of the node's tunnel that worked in the baseline, and does not now.
+  Optional<String> lostTunnel(UpgradeBaseline before) {
+    var troubles = tunnelTroubles();
+    troubles.keySet().removeAll(before.getTroublesMap().keySet());
+    return troubles.values().stream().findFirst();
+  }
+
+  boolean isEncrypted() {
+    return ClusterTunnel.phase(state) == TunnelPhase.TUNNEL_PHASE_ON;
+  }
+
+  private Map<String, String> tunnelTroubles() {
+    var found = new TreeMap<String, String>();
+    if (!isEncrypted()) {
+      return found;
+    }
+    var tunnel = node.getDescription().getTunnel();
+    if (!tunnel.getError().isEmpty()) {
+      found.put("tunnel error", "it does not encrypt: " + tunnel.getError());
+    }
+    for (var peer : ClusterTunnel.liveNodes(state)) {
+      if (tunnel.getUnreachedNodeIdsList().contains(peer.getId())
+          || peer.getDescription().getTunnel().getUnreachedNodeIdsList().contains(node.getId())) {
+        var text = "it exchanges no encrypted packets with " + NodeNames.of(peer);
+        found.put("tunnel peer " + peer.getId(), text);
+      }
+    }
+    if (tunnel.getMtu() == 0) {
+      found.put("tunnel silent", "no node has answered its encrypted packets yet");
+    }
+    return found;
   }
 
   /// Describes something that is worse than in the baseline.

@@ -15,28 +15,37 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.ProblemFinder;
+import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.upgrade.admission.ChangeReboot;
 import dev.skein.manager.upgrade.admission.UpgradeAdmission;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.GlobalMode;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Reboot;
 import dev.skein.proto.v1.RebootRequest;
+import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpgradeState;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterBackup;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -45,6 +54,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -263,6 +273,112 @@ class RebootStepsTest {
     world.change(ChangeSets.status(task, status.build()));
     workers("w");
     assertThat(start("a")).anyMatch(it -> it.startsWith("the disk of erp.1 is discarded"));
+  }
+
+  @Test
+  void filesThatEndWithTheirTasksAreAnnounced() throws Rejection {
+    var spec = replicated("cache", 1);
+    var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
+    container.addMountsBuilder().setType(MountType.MOUNT_TYPE_TMPFS).setTarget("/hot");
+    container.addMountsBuilder().setType(MountType.MOUNT_TYPE_VOLUME).setTarget("/cold");
+    world.create(spec).create(VolumeWorld.stateful("db", "data")).work();
+    workers("w");
+    assertThat(ask(RebootRequest.newBuilder().addNodes("w"))).isEmpty();
+    finish();
+    assertThat(start("a"))
+        .filteredOn(it -> it.contains("loses"))
+        .singleElement()
+        .asString()
+        .startsWith("service cache loses what it has written to /hot, /cold,");
+  }
+
+  @Test
+  void anEphemeralNodeIsKeptUntilItsTimeIsOver() throws Rejection {
+    workers("w");
+    var after = Times.proto(Duration.ofSeconds(5));
+    edit("w", node -> node.getSpecBuilder().setEphemeral(true).setEphemeralAfter(after));
+    assertThat(start("w")).singleElement().asString().startsWith("node w is ephemeral");
+    rest();
+    shutDown("w");
+    edit("w", node -> node.getStatusBuilder().setSince(Times.timestamp(world.now())));
+    assertThat(rest().getState()).isEqualTo(REBOOT_STATE_REBOOTING);
+    assertThat(world.pass(OVERDUE).state().node("w")).isNull();
+    assertThat(rest().getState()).isEqualTo(REBOOT_STATE_FAILED);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a", "w"})
+  void aRestoredBackupNeitherRebootsNorDrains(String name) throws Exception {
+    workers("w");
+    edit("a", node -> node.getManagerStatusBuilder().setAddr("10.0.0.1:2377"));
+    edit("w", node -> node.getManagerStatusBuilder().setRaftId("w").setAddr("10.0.0.2:2377"));
+    reachable.add("w");
+    start(name);
+    assertThat(rest().getState()).isEqualTo(REBOOT_STATE_REBOOTING);
+    var backup = ClusterBackup.of(world.state(), world.now());
+    var request = RestoreRequest.newBuilder().setDropNodes(true);
+    var cluster = RestoredState.cluster(backup, request.build(), world.now(), new SecureRandom());
+    // The new manager takes the place of `a`.
+    var self = World.aNode("new").toBuilder().setManagerStatus(node("a").getManagerStatus());
+    var restored = RestoredState.of(backup, request.clear().build(), cluster, self.build());
+    assertThat(Reboots.isRunning(Reboots.of(restored))).isFalse();
+    assertThat(restored.nodes().values())
+        .hasSize(2)
+        .allMatch(node -> NodeStates.isActive(node) && !node.getSpec().hasDrainDeadline());
+  }
+
+  @Test
+  void theNextTurnWaitsForTheTunnelOfTheRebootedNode() throws Rejection {
+    workers("w", "x");
+    var cluster = requireNonNull(world.state().cluster()).toBuilder();
+    cluster.getSpecBuilder().getTunnelBuilder().setEnabled(true);
+    world.change(ChangeSets.update(cluster.setTunnelPhase(TunnelPhase.TUNNEL_PHASE_ON).build()));
+    // This link is broken from the start, and so does not count.
+    describe("w", it -> it.getTunnelBuilder().setMtu(1420).addUnreachedNodeIds("x"));
+    start("w", "x");
+    rest();
+    boot("w");
+    describe("w", it -> it.getTunnelBuilder().clearMtu());
+    assertThat(rest().getMessage()).startsWith("w: waiting: no node has answered");
+    assertThat(node("w").getSpec().getAvailability()).isEqualTo(NODE_AVAILABILITY_DRAIN);
+    describe("w", it -> it.getTunnelBuilder().setMtu(1420));
+    // The report of a silent peer comes late.
+    assertThat(rest().getMessage()).isEqualTo("w: watching");
+    describe("a", it -> it.getTunnelBuilder().addUnreachedNodeIds("w"));
+    assertThat(rest().getMessage()).endsWith("it exchanges no encrypted packets with a");
+    describe("a", it -> it.getTunnelBuilder().clearUnreachedNodeIds());
+    rest();
+    assertThat(rest().getNodeId()).isEqualTo("x");
+  }
+
+  @Test
+  void onlyWhatTheRebootExplainsIsMuted() throws Rejection {
+    workers("w", "x");
+    world.create(boundTo("w", "cache", 1)).work();
+    start("w", "x");
+    rest();
+    assertThat(muted("w", ""))
+        .containsExactlyInAnyOrder(
+            "node-down", "manager-unreachable", "runtime-down", "proxy-down");
+    assertThat(muted("cache", "cache"))
+        .containsExactlyInAnyOrder(
+            "replicas-failing", "port-refuses", "route-unanswered", "route-errors");
+    shutDown("w");
+    boot("w");
+    assertThat(rest().getNodeId()).isEqualTo("x");
+    assertThat(muted("w", "")).isEmpty();
+    assertThat(muted("cache", "cache")).containsExactly("route-errors");
+  }
+
+  /// The types of the problems that would be muted for an object.
+  private List<String> muted(String name, String service) {
+    var problem = Problem.newBuilder().setName(name).setService(service);
+    return Stream.of(ProblemType.values())
+        .filter(type -> type != ProblemType.UNRECOGNIZED)
+        .map(type -> problem.setType(type).build())
+        .filter(each -> Reboots.mutedUntil(world.state(), each, world.now()).isPresent())
+        .map(each -> Problems.word(each.getType()))
+        .toList();
   }
 
   @Test

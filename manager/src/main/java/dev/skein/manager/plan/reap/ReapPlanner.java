@@ -7,6 +7,7 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
@@ -122,9 +123,13 @@ public final class ReapPlanner implements Planner {
           && node.getSpec().getRole() != NodeRole.NODE_ROLE_MANAGER;
     }
 
-    private static Instant removeAt(Node node) {
-      return Times.instant(node.getStatus().getSince())
-          .plus(Defaults.ephemeralAfter(node.getSpec()));
+    /// A node whose turn it is to reboot is expected back until that step's time is over.
+    private Instant removeAt(Node node) {
+      var due =
+          Times.instant(node.getStatus().getSince()).plus(Defaults.ephemeralAfter(node.getSpec()));
+      var reboot = Reboots.of(state);
+      var expected = reboot.getNodeId().equals(node.getId()) ? Reboots.deadline(reboot) : due;
+      return expected.isAfter(due) ? expected : due;
     }
 
     private static Instant orphanAt(Node node) {

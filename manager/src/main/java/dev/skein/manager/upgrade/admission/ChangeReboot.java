@@ -11,6 +11,7 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.vm.admission.DiskWarnings;
+import dev.skein.manager.volume.admission.MountWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.model.NodeStates;
@@ -27,6 +28,7 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// Starts or stops a reboot. Its warnings say what the reboot will interrupt.
@@ -37,6 +39,9 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
   private static final Duration TIMEOUT = Duration.ofMinutes(10);
   private static final int TIMEOUT_SECONDS_MIN = 30;
   private static final int MACHINES_NAMED_MAX = 10;
+  private static final String EPHEMERAL =
+      "node %s is ephemeral: if it is not back within --timeout, it can be removed, and its"
+          + " replicas then start without their volumes' data";
 
   @Override
   public AdmissionResult decide(ClusterState state) throws Rejection {
@@ -72,8 +77,6 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
       refusal(node)
           .or(stranded::excess)
           .ifPresent(why -> refusals.add(NodeNames.of(node) + ": " + why));
-      // A warning about data is never left out.
-      warnings.addAll(DiskWarnings.of(state, List.of(Reboots.drain(node, now))));
       interruptions.addAll(interruptions(state, node, stranded));
     }
     if (!refusals.isEmpty()) {
@@ -81,6 +84,15 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
           "nothing was changed, because these nodes cannot reboot (name the others):\n  %s",
           String.join("\n  ", VolumeWarnings.limited(refusals, "and %d more")));
     }
+    // Interruptions don't displace the warnings about data.
+    var ids = nodes.stream().map(Node::getId).toList();
+    warnings.addAll(DiskWarnings.ofReboot(state, ids));
+    warnings.addAll(MountWarnings.ofReboot(state, ids));
+    var ephemeral = nodes.stream().filter(it -> it.getSpec().getEphemeral()).map(NodeNames::of);
+    warnings.addAll(
+        VolumeWarnings.limited(
+            ephemeral.map(EPHEMERAL::formatted).collect(Collectors.toList()),
+            "%d more nodes are ephemeral"));
     if (nodes.stream().anyMatch(Node::hasManagerStatus)) {
       warnings.addAll(ofManagers(state));
     }
@@ -91,7 +103,7 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
         .setMessage("Nodes to reboot: %d.".formatted(nodes.size()))
         .setTimeout(Times.proto(Duration.ofSeconds(timeout.getSeconds())))
         .setSince(Times.timestamp(now))
-        .addAllNodeIds(nodes.stream().map(Node::getId).toList());
+        .addAllNodeIds(ids);
   }
 
   /// All nodes are those that are not switched off on purpose.
@@ -124,13 +136,11 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
       ClusterState state, Node node, StrandedReplicas stranded) {
     var name = NodeNames.of(node);
     var warnings = new ArrayList<>(DrainMovePlanner.warnings(state, node, MACHINES_NAMED_MAX));
+    warnings.addAll(MountWarnings.ofDrain(state, node));
     for (var service : stranded.services()) {
       warnings.add(
           "the replicas of service %s on node %s stop until it is back, because no other node can take them"
               .formatted(service, name));
-    }
-    if (node.getSpec().getEphemeral()) {
-      warnings.add("node " + name + " is removed if it is away longer than its --ephemeral-after");
     }
     return warnings;
   }

@@ -54,6 +54,17 @@ public final class DiskWarnings {
     return about(state, unkept(state).filter(replaced::equals));
   }
 
+  /// Returns warnings for the tasks of nodes that will reboot. Whether a VM finds another node
+  /// shows only in its node's turn.
+  public static List<String> ofReboot(ClusterState state, List<String> nodeIds) {
+    var tasks = unkept(state).filter(task -> nodeIds.contains(task.getNodeId())).toList();
+    Predicate<Task> mayLeave = task -> MigrationRules.whyNot(state, task) == null;
+    var warnings = new ArrayList<>(about(state, tasks.stream().filter(mayLeave.negate())));
+    about(state, tasks.stream().filter(mayLeave))
+        .forEach(warning -> warnings.add("without a live migration, " + warning));
+    return warnings;
+  }
+
   /// Returns warnings for the tasks that a job on their volumes stops.
   public static List<String> ofJob(ClusterState state, VolumeJob job) {
     return about(state, unkept(state).filter(task -> stops(state, job, task)));

@@ -10,6 +10,8 @@ import dev.skein.model.Mode;
 import dev.skein.model.NodePaths;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.UpdateOrder;
@@ -83,6 +85,32 @@ public final class MountWarnings {
                           .formatted(volume, NodeNames.of(node))));
     }
     return VolumeWarnings.limited(warnings, "%d more paths and volumes stay on the node");
+  }
+
+  /// Names the mounts whose contents end with the tasks of these nodes.
+  public static List<String> ofReboot(ClusterState state, List<String> nodeIds) {
+    var warnings = new ArrayList<String>();
+    for (var service : state.services().values()) {
+      var handsOn = VolumeLocator.handsOn(state, service);
+      var targets =
+          service.getSpec().getTaskTemplate().getContainerSpec().getMountsList().stream()
+              .filter(it -> isInMemory(it) || (AnonymousVolumes.isAnonymous(it) && !handsOn))
+              .map(MountSpec::getTarget)
+              .toList();
+      if (!targets.isEmpty()
+          && state.tasksOfService(service.getId()).stream()
+              .anyMatch(task -> TaskStates.isLive(task) && nodeIds.contains(task.getNodeId()))) {
+        warnings.add(
+            "service %s loses what it has written to %s, because a tmpfs or an anonymous volume ends with its task"
+                .formatted(service.getSpec().getName(), String.join(", ", targets)));
+      }
+    }
+    return VolumeWarnings.limited(warnings, "%d more services lose such files");
+  }
+
+  private static boolean isInMemory(MountSpec mount) {
+    var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap();
+    return mount.getType() == MountType.MOUNT_TYPE_TMPFS || "tmpfs".equals(options.get("type"));
   }
 
   private static List<String> anonymous(ClusterState state, Service service) {

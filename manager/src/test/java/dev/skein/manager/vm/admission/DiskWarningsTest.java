@@ -106,6 +106,16 @@ class DiskWarningsTest {
   }
 
   @Test
+  void aRebootAlsoNamesADiskThatMayMigrate() {
+    assertThat(DiskWarnings.ofReboot(world.state(), List.of("z")).toString())
+        .startsWith("[the disk of erp.1 is discarded");
+    machines.join("a", _ -> {});
+    assertThat(DiskWarnings.ofReboot(world.state(), List.of("z")).toString())
+        .startsWith("[without a live migration, the disk of erp.1 is discarded");
+    assertThat(DiskWarnings.ofReboot(world.state(), List.of("a"))).isEmpty();
+  }
+
+  @Test
   void aKeptDiskAdoptsTheRunningOneOnItsNode() throws Rejection {
     machines.join("a", _ -> {});
     assertThat(said(kept())).doesNotContain("disk of erp.1");

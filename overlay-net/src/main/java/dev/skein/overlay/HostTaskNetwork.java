@@ -47,7 +47,7 @@ public final class HostTaskNetwork implements TaskNetwork {
 
   /// Keeps strangers from the assigned ports.
   public interface Guard {
-    /// Takes all tasks' ports, except for those in host mode. Must not block.
+    /// Takes all tasks' ports. Must not block.
     void assigned(List<PortConfig> ports);
 
     /// Blocks until all that the guard was told is in effect.
@@ -81,16 +81,20 @@ public final class HostTaskNetwork implements TaskNetwork {
 
   private void tellGuard() {
     if (guard != null) {
-      guard.assigned(
-          attached.values().stream().flatMap(List::stream).filter(port -> !isHost(port)).toList());
+      guard.assigned(attached.values().stream().flatMap(List::stream).toList());
+    }
+  }
+
+  /// See [Guard#settle].
+  void settle() throws IOException {
+    if (guard != null) {
+      guard.settle();
     }
   }
 
   private void awaitGuard(String taskId) throws NetworkRejection {
     try {
-      if (guard != null) {
-        guard.settle();
-      }
+      settle();
     } catch (IOException e) {
       detach(taskId);
       throw new NetworkRejection(String.valueOf(e.getMessage()));

@@ -373,6 +373,12 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     if (!table.networks().isEmpty()) {
       watch.start();
     }
+    try {
+      // The tunnel must know a new node before a network sends to it.
+      hostPorts.settle();
+    } catch (IOException e) {
+      // The tunnel reports it, and starts no task. Its routes and its rules each suffice alone.
+    }
     if (repair) {
       migrations.tidy();
       fabric.repair();

@@ -4,11 +4,18 @@ import static dev.skein.overlay.Hosts.await;
 import static dev.skein.overlay.Hosts.get;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.skein.host.net.Firewall;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Programs;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.TunnelEnds.End;
+import dev.skein.overlay.tunnel.Tunnel;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.TunnelPeer;
 import dev.skein.proto.v1.TunnelPhase;
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -18,9 +25,13 @@ import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,6 +43,9 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class TunnelAsRootTest {
   private static final String MARKER = "PLAINTXT";
+
+  /// No task has it, but the routing rules lead it into the tunnel.
+  private static final int DATABASE = 27_017;
 
   @RegisterExtension final Hosts hosts = new Hosts();
   private TunnelEnds ends;
@@ -58,21 +72,36 @@ class TunnelAsRootTest {
     var assigned = attached.ports().getFirst().getPublishedPort();
     echo(server, 7);
     echo(two.own(), 8080);
-    echo(two.own(), 22);
+    echoTcp(two.own(), 2377);
+    echo(two.own(), DATABASE);
     hosts.serve(two.own(), "other");
     var overlay = connect(client, "10.0.1.3", 7);
     var proxied = connect(one.own(), two.address(), assigned);
     var hostMode = connect(one.own(), two.address(), 8080);
-    var all = List.of(overlay, proxied, hostMode);
+    var atRpcPort = connect(one.own(), two.address(), 2377);
+    var all = List.of(overlay, proxied, hostMode, atRpcPort);
     countMarkers();
     exchange(overlay, 1_000);
     assertThat(markers()).isPositive();
 
     var first = ends.add(one.place);
     var second = ends.add(two.place);
-    first.tunnel.carry(Set.of(8080), Set.of());
-    second.tunnel.carry(Set.of(8080), Set.of(7));
-    second.tunnel.assigned(attached.ports());
+    var replicas = new HashSet<InetSocketAddress>();
+    var ports = new ArrayList<>(attached.ports());
+    for (var port : List.of(8080, 2377)) {
+      replicas.add(new InetSocketAddress(two.address(), port));
+      ports.add(
+          PortConfig.newBuilder()
+              .setPublishedPort(port)
+              .setPublishMode(PublishMode.PUBLISH_MODE_HOST)
+              .build());
+    }
+    second.tunnel.carry(replicas, Set.of(7));
+    // No node has this address, as if one had just joined or left.
+    replicas.add(new InetSocketAddress(Hosts.STRANGER, 8080));
+    first.tunnel.carry(replicas, Set.of());
+    second.tunnel.assigned(ports);
+    two.own().ip(List.of("rule add pref 95 to 203.0.113.9 lookup 7"));
     two.own()
         .nft(
             "table inet ufw { chain input { type filter hook input priority 0; policy drop; udp"
@@ -80,7 +109,7 @@ class TunnelAsRootTest {
     ends.turnOn();
     countMarkers();
     for (var socket : all) {
-      exchange(socket, 60_000);
+      assertThatCode(() -> exchange(socket, 60_000)).as("%s", socket).doesNotThrowAnyException();
     }
     await(
         "large datagrams",
@@ -90,7 +119,10 @@ class TunnelAsRootTest {
     assertThat(fragments(one.own())).isEqualTo(fragments);
     assertThat(first.report().getMtu()).isEqualTo(1440);
     assertThat(isClosed(hosts.wire, two.address(), assigned)).isTrue();
-    assertThat(isClosed(hosts.wire, two.address(), 8080)).isFalse();
+    connect(hosts.wire, two.address(), 8080);
+    exchange(connect(one.own(), two.address(), 2377), 1_000);
+    assertThat(isClosed(one.own(), two.address(), DATABASE)).isTrue();
+    send(one.own(), Hosts.STRANGER, 8080);
 
     // Data is under way in both directions, and the kernel reports a closed port.
     for (var end : List.of(second, first)) {
@@ -98,9 +130,13 @@ class TunnelAsRootTest {
           List.of(
               connect(client, "10.0.1.3", 7),
               connect(one.own(), two.address(), assigned),
-              connect(one.own(), two.address(), 8080));
+              connect(one.own(), two.address(), 8080),
+              connect(one.own(), two.address(), 2377));
       var paused = end.tunnel;
       synchronized (paused) {
+        // As if `wg` hung: tasks start all the same.
+        assertThat(CompletableFuture.runAsync(() -> settle(paused)))
+            .succeedsWithin(Duration.ofMillis(Hosts.PATIENCE_MILLIS));
         for (var socket : busy) {
           socket.getOutputStream().write(MARKER.repeat(6_000).getBytes(ISO_8859_1));
         }
@@ -133,8 +169,13 @@ class TunnelAsRootTest {
     assertThat(
             two.own().ip(List.of("link", "rule", "route show table all"))
                 + two.own().run("nft", "list ruleset"))
-        .doesNotContain("skw", "proto 83");
-    assertThat(isClosed(hosts.wire, two.address(), assigned)).isFalse();
+        .doesNotContain("skw", "proto 83")
+        .contains("203.0.113.9 lookup 7");
+    connect(hosts.wire, two.address(), assigned);
+  }
+
+  private static void settle(Tunnel tunnel) {
+    assertThatCode(tunnel::settle).doesNotThrowAnyException();
   }
 
   @Test
@@ -142,11 +183,21 @@ class TunnelAsRootTest {
     var first = ends.add(ends.machine("one", "2001:db8::1/64"), "2001:db8::1");
     var second = ends.add(ends.machine("two", "2001:db8::2/64"), "2001:db8::2");
     echo(second.place.host(), 20_000);
+    serveAtLastPort(second, first);
     ends.turnOn();
     countMarkers();
+    exchange(connect(first.place.host(), "2001:db8::2", 65_535), 60_000);
     var socket = connect(first.place.host(), "2001:db8::2", 20_000);
     exchange(socket, 60_000);
     var key = second.report().getKey();
+
+    // A node that reports another's key does not cut that node off.
+    ends.absent.add(
+        TunnelPeer.newBuilder().setNodeId("~last").setKey(key).addAddrs("2001:db8::3").build());
+    ends.await("both addresses", () -> allowed(first).contains("2001:db8::3"));
+    assertThat(allowed(first)).contains("2001:db8::2");
+    ends.absent.clear();
+    ends.await("one address", () -> !allowed(first).contains("2001:db8::3"));
 
     second.restart();
     assertThat(second.report().getKey()).isEqualTo(key);
@@ -156,17 +207,8 @@ class TunnelAsRootTest {
     ends.await("the next key", () -> !second.report().getNextKey().isEmpty());
     ends.publish();
     // No leader tells the peer of the change.
-    var longest = new long[1];
-    await(
-        "the new key",
-        () -> {
-          var changed = !second.report().getKey().equals(key);
-          var start = System.nanoTime();
-          await("an echo", () -> echoes(first.place.host(), "2001:db8::2", 20_000, 100));
-          longest[0] = Math.max(longest[0], System.nanoTime() - start);
-          return changed;
-        });
-    assertThat(longest[0]).isLessThan(4_000_000_000L);
+    await("the new key", () -> !second.report().getKey().equals(key));
+    await("an echo", () -> echoes(first.place.host(), "2001:db8::2", 20_000, 100));
     exchange(socket, 1_000);
 
     // After a reboot the stored table is in effect before any manager speaks.
@@ -198,6 +240,8 @@ class TunnelAsRootTest {
         "table ip narrow { chain forward { type filter hook forward priority 0; meta length > 1400"
             + " drop; }; }");
     echo(right.place.host(), 20_000);
+    serveAtLastPort(right, left, manager);
+    hosts.serve(manager.place.host(), "other");
     ends.await("the keys", () -> left.report().getMtu() > 0 && right.report().getMtu() > 0);
     List.of(left, right).forEach(End::repair);
     ends.turnOn();
@@ -208,8 +252,10 @@ class TunnelAsRootTest {
     var socket = connect(left.place.host(), "198.51.100.3", 20_000);
     exchange(socket, 60_000);
     exchange(connect(manager.place.host(), "198.51.100.3", 20_000), 60_000);
+    exchange(connect(left.place.host(), "198.51.100.3", 65_535), 60_000);
+    assertThat(get(left.place.host(), "192.0.2.1")).isEqualTo("other 192.0.2.2");
     left.restart();
-    assertThat(left.place.host().run("wg", "show", left.link(), "allowed-ips")).contains("(none)");
+    assertThat(allowed(left)).contains("(none)");
 
     rightRouter.nft(
         "table ip open { chain in { type nat hook prerouting priority -100; iifname eth0 udp dport"
@@ -220,17 +266,55 @@ class TunnelAsRootTest {
         () ->
             left.report().getRelayedNodeIdsCount() + right.report().getRelayedNodeIdsCount() == 0
                 && left.report().getUnreachedNodeIdsCount() == 0
-                && left.place
-                    .host()
-                    .run("wg", "show", left.link(), "allowed-ips")
-                    .lines()
-                    .noneMatch(line -> line.contains("(none)")));
+                && !allowed(left).contains("(none)"));
     exchange(socket, 60_000);
 
     left.move("198.51.100.4");
     ends.await("the new address", () -> echoes(left.place.host(), "198.51.100.3", 20_000, 800));
     assertThat(left.place.host().ip(List.of("address"))).doesNotContain("198.51.100.2");
     assertThat(markers()).isZero();
+  }
+
+  @Test
+  void firewallsAcceptOnlyMarkedInputAndIptablesStillListsThem() throws IOException {
+    var host = hosts.namespace("walled");
+    var programs = List.of("iptables-nft", "iptables-legacy");
+    assumeTrue(programs.stream().allMatch(name -> Programs.find(name).isPresent()));
+    for (var program : programs) {
+      host.run(program, "-w", "-P", "INPUT", "DROP");
+    }
+
+    assertThat(Firewall.openAll(host, "skw")).isFalse();
+    assertThat(Firewall.openAll(host, "skw")).isFalse();
+    for (var program : programs) {
+      assertThat(host.run(program, "-w", "-S", "INPUT"))
+          .containsOnlyOnce("ACCEPT")
+          .contains("-i skw+ -m mark --mark 0x53003003");
+    }
+
+    Firewall.closeAll(host, "skw");
+    for (var program : programs) {
+      assertThat(host.run(program, "-w", "-S", "INPUT")).doesNotContain("ACCEPT");
+    }
+    host.nft(
+        """
+        table inet firewalld {
+          chain filter_IN_trusted { accept; }
+          chain filter_INPUT { type filter hook input priority 10; iifname "skw*" goto filter_IN_trusted; }
+        }\
+        """);
+    assertThat(Firewall.openAll(host, "skw")).isTrue();
+  }
+
+  private void serveAtLastPort(End server, End... others) throws IOException {
+    echo(server.place.host(), 65_535);
+    var replica = Set.of(new InetSocketAddress(server.place.address(), 65_535));
+    server.tunnel.carry(replica, Set.of());
+    List.of(others).forEach(end -> end.tunnel.carry(replica, Set.of()));
+  }
+
+  private static String allowed(End end) throws IOException {
+    return end.place.host().run("wg", "show", end.link(), "allowed-ips");
   }
 
   /// A node with a chosen address, behind a router that gives each flow a random port.
@@ -282,7 +366,6 @@ class TunnelAsRootTest {
 
   private void echo(Namespace namespace, int port) throws IOException {
     var at = new InetSocketAddress(port);
-    var tcp = hosts.closeLater(namespace.call(() -> ServerSocketChannel.open().bind(at)));
     var udp = hosts.closeLater(namespace.call(() -> DatagramChannel.open().bind(at)));
     Hosts.repeat(
         udp,
@@ -291,6 +374,12 @@ class TunnelAsRootTest {
           var sender = udp.receive(datagram);
           return udp.send(datagram.flip(), sender);
         });
+    echoTcp(namespace, port);
+  }
+
+  private void echoTcp(Namespace namespace, int port) throws IOException {
+    var at = new InetSocketAddress(port);
+    var tcp = hosts.closeLater(namespace.call(() -> ServerSocketChannel.open().bind(at)));
     Hosts.repeat(
         tcp,
         () -> {

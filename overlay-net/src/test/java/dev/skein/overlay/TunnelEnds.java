@@ -19,6 +19,10 @@ import java.util.concurrent.atomic.AtomicLong;
 /// The nodes' ends of a tunnel between [Hosts], and the leader's part, played by the test.
 final class TunnelEnds {
   TunnelPhase phase = TunnelPhase.TUNNEL_PHASE_PREPARING;
+
+  /// Nodes that are only in the table.
+  final List<TunnelPeer> absent = new ArrayList<>();
+
   private final Hosts hosts;
   private final List<End> ends = new ArrayList<>();
   private TunnelUpdate published = TunnelUpdate.getDefaultInstance();
@@ -63,7 +67,8 @@ final class TunnelEnds {
             .setComplete(true)
             .setPhase(phase)
             .setPort(2377)
-            .setDataPathPort(4789);
+            .setDataPathPort(4789)
+            .addAllPeers(absent);
     for (var end : ends) {
       update.addPeers(end.peer.setKey(end.report().getKey()).setNextKey(end.report().getNextKey()));
     }
@@ -121,7 +126,7 @@ final class TunnelEnds {
           place,
           file(),
           "",
-          () -> new Tunnel.RpcPorts(0, Set.of(2377)),
+          () -> new Tunnel.RpcPorts(0, Set.of(2377), Set.of()),
           _ -> {},
           () -> System.nanoTime() + clock.get());
     }

@@ -15,6 +15,7 @@ import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.tunnel.Tunnel;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -57,7 +58,7 @@ final class NodeMesh {
     return node.mesh;
   }
 
-  /// Tells the tunnel the ports of a table's replicas.
+  /// Tells the tunnel where a table's replicas are.
   static void carry(EndpointTable table, InetAddress self, Tunnel tunnel) {
     var replicas = new ArrayList<Endpoint>();
     table.ports().forEach(port -> replicas.addAll(port.endpoints()));
@@ -68,15 +69,15 @@ final class NodeMesh {
           .distinct()
           .forEach(port -> replicas.addAll(Endpoint.behind(service, port)));
     }
-    var ports = new HashSet<Integer>();
+    var addresses = new HashSet<InetSocketAddress>();
     var inside = new HashSet<Integer>();
     for (var replica : replicas) {
-      ports.add(replica.port());
+      addresses.add(replica.address());
       if (replica.inside() != null && replica.isOn(self)) {
         inside.add(replica.inside().getPort());
       }
     }
-    tunnel.carry(ports, inside);
+    tunnel.carry(addresses, inside);
   }
 
   /// @param directory the worker's

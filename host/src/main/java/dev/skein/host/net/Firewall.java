@@ -17,6 +17,10 @@ import java.util.List;
 /// `trusted`, until its next reload.
 public final class Firewall {
 
+  /// Marks the packets for the host itself that [#openAll] accepts. Of all that could tell them
+  /// from others, `iptables` can list only a mark in a rule that `nft` wrote.
+  public static final int ADMITTED = 0x5300_3003;
+
   private static final String OUR_TABLES = "skein_";
   private static final String LEGACY = "iptables-legacy";
   private static final Path LEGACY_TABLES = Path.of("/proc/thread-self/net/ip_tables_names");
@@ -35,45 +39,64 @@ public final class Firewall {
     openHook(host, FORWARD, prefix);
   }
 
-  /// Like [#open], and also accepts what the links bring to the host itself.
-  public static void openAll(Namespace host, String prefix) throws IOException {
+  /// Like [#open], and also accepts what the links bring to the host with the mark [#ADMITTED].
+  ///
+  /// @return whether firewalld accepts their other packets too, so that the caller must drop them
+  public static boolean openAll(Namespace host, String prefix) throws IOException {
     openHook(host, FORWARD, prefix);
-    openHook(host, INPUT, prefix);
+    return openHook(host, INPUT, prefix).contains(FIREWALLD + INPUT) && isTrusted(host, prefix);
   }
 
-  private static void openHook(Namespace host, String hook, String prefix) throws IOException {
-    forEachChain(host, hook, true, chain -> open(host, chain, prefix));
+  /// Returns the chains of nftables that needed it.
+  private static List<String> openHook(Namespace host, String hook, String prefix)
+      throws IOException {
+    var chains = forEachChain(host, hook, true, chain -> open(host, hook, chain, prefix));
     var legacy = legacyRules(host, hook);
-    for (var side : hook.equals(INPUT) ? List.of("-i") : List.of("-i", "-o")) {
-      if (legacy.contains("-P " + hook + " DROP")
-          && !legacy.contains(side + " " + prefix + "+ -j ACCEPT")) {
-        host.run(LEGACY, "-w", "-A", hook, side, prefix + "+", "-j", "ACCEPT");
+    for (var rule : legacyAccepts(hook, prefix)) {
+      if (legacy.contains("-P " + hook + " DROP") && !legacy.contains(rule)) {
+        host.run((LEGACY + " -w -A " + rule).split(" "));
       }
     }
+    return chains;
   }
 
-  private static void open(Namespace host, String chain, String prefix) throws IOException {
+  /// As `iptables` lists them.
+  private static List<String> legacyAccepts(String hook, String prefix) {
+    var matches =
+        hook.equals(INPUT) ? List.of("-i %s+ -m mark --mark 0x%x") : List.of("-i %s+", "-o %s+");
+    return matches.stream()
+        .map(match -> hook + " " + match.formatted(prefix, ADMITTED) + " -j ACCEPT")
+        .toList();
+  }
+
+  private static void open(Namespace host, String hook, String chain, String prefix)
+      throws IOException {
     if (!handles(host, chain, prefix).isEmpty()) {
       return;
     }
     if (chain.startsWith(FIREWALLD)) {
-      openFirewalld(host, chain, prefix);
+      openFirewalld(host, hook, chain, prefix);
     } else {
-      accept(host, "add rule " + chain, prefix);
+      accept(host, hook, "add rule " + chain, prefix);
     }
   }
 
-  private static void accept(Namespace host, String command, String prefix) throws IOException {
-    var rest = "\"%s*\" counter accept %s\n".formatted(prefix, comment(prefix));
-    host.nft(command + " iifname " + rest + command + " oifname " + rest);
+  private static void accept(Namespace host, String hook, String command, String prefix)
+      throws IOException {
+    var links = "\"" + prefix + "*\"";
+    var rule = command + " %s counter accept " + comment(prefix) + "\n";
+    host.nft(
+        hook.equals(INPUT)
+            ? rule.formatted("iifname " + links + " meta mark " + ADMITTED)
+            : rule.formatted("iifname " + links) + rule.formatted("oifname " + links));
   }
 
-  private static void openFirewalld(Namespace host, String chain, String prefix)
+  private static void openFirewalld(Namespace host, String hook, String chain, String prefix)
       throws IOException {
     // The administrator may have chosen another zone.
     if (zoneRules(host, prefix).stream().allMatch(rule -> rule.contains(comment(prefix)))) {
       try {
-        accept(host, "insert rule " + chain, prefix);
+        accept(host, hook, "insert rule " + chain, prefix);
       } catch (IOException e) {
         if (!String.valueOf(e.getMessage()).contains("not permitted")) {
           throw e;
@@ -91,6 +114,10 @@ public final class Firewall {
         .toList();
   }
 
+  private static boolean isTrusted(Namespace host, String prefix) throws IOException {
+    return zoneRules(host, prefix).stream().anyMatch(rule -> rule.endsWith("filter_IN_trusted"));
+  }
+
   /// Undoes [#open].
   public static void close(Namespace host, String prefix) throws IOException {
     closeHook(host, FORWARD, prefix);
@@ -105,9 +132,9 @@ public final class Firewall {
   private static void closeHook(Namespace host, String hook, String prefix) throws IOException {
     forEachChain(host, hook, false, chain -> close(host, chain, prefix));
     var legacy = legacyRules(host, hook);
-    for (var side : List.of("-i", "-o")) {
-      if (legacy.contains(side + " " + prefix + "+ -j ACCEPT")) {
-        host.run(LEGACY, "-w", "-D", hook, side, prefix + "+", "-j", "ACCEPT");
+    for (var rule : legacyAccepts(hook, prefix)) {
+      if (legacy.contains(rule)) {
+        host.run((LEGACY + " -w -D " + rule).split(" "));
       }
     }
   }
@@ -116,8 +143,7 @@ public final class Firewall {
     for (var handle : handles(host, chain, prefix)) {
       host.nft("delete rule " + chain + " handle " + handle);
     }
-    if (chain.startsWith(FIREWALLD)
-        && zoneRules(host, prefix).stream().anyMatch(rule -> rule.endsWith("filter_IN_trusted"))) {
+    if (chain.startsWith(FIREWALLD) && isTrusted(host, prefix)) {
       host.run("firewall-cmd", "--zone=trusted", "--remove-interface=" + prefix + "+");
     }
   }
@@ -128,9 +154,10 @@ public final class Firewall {
 
   /// Changes each chain of a hook. A chain's owner may delete it at any moment; a deleted chain
   /// neither drops packets nor holds our rules, so that is no error.
-  private static void forEachChain(
+  private static List<String> forEachChain(
       Namespace host, String hook, boolean closedOnly, ChainChange change) throws IOException {
-    for (var chain : chains(host, hook, closedOnly)) {
+    var chains = chains(host, hook, closedOnly);
+    for (var chain : chains) {
       try {
         change.apply(chain);
       } catch (IOException e) {
@@ -139,6 +166,7 @@ public final class Firewall {
         }
       }
     }
+    return chains;
   }
 
   /// The chains of other programs, each as `FAMILY TABLE CHAIN`.

@@ -1,5 +1,7 @@
 package dev.skein.node.member;
 
+import dev.skein.model.NumericAddress;
+import dev.skein.model.RouteCheck;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.OpenFiles;
@@ -26,14 +28,16 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import java.util.regex.Pattern;
 
 /// Creates this machine's workers and describes the machine.
 public final class LocalWorkers {
+  private static final Pattern HOST_PORT = Pattern.compile("\\[?(.*?)]?:(\\d{1,5})");
 
   private final DaemonOptions options;
   private final DaemonFiles files;
@@ -91,14 +95,20 @@ public final class LocalWorkers {
   }
 
   private static Tunnel.RpcPorts rpcPorts(NodeRecord record) {
-    var managers =
-        record.getManagersList().stream()
-            .map(address -> address.substring(address.lastIndexOf(':') + 1))
-            .filter(port -> port.matches("\\d{1,5}"))
-            .map(Integer::valueOf);
+    var ports = new HashSet<>(Set.of(record.getPort()));
+    var managers = new HashSet<InetSocketAddress>();
+    for (var address : record.getManagersList()) {
+      var parts = HOST_PORT.matcher(address);
+      if (parts.matches()) {
+        var port = Integer.parseInt(parts.group(2));
+        ports.add(port);
+        NumericAddress.parse(parts.group(1))
+            .filter(_ -> port <= RouteCheck.PORT_MAX)
+            .ifPresent(host -> managers.add(new InetSocketAddress(host, port)));
+      }
+    }
     return new Tunnel.RpcPorts(
-        record.getRaftId().isEmpty() ? 0 : record.getPort(),
-        Stream.concat(Stream.of(record.getPort()), managers).collect(Collectors.toSet()));
+        record.getRaftId().isEmpty() ? 0 : record.getPort(), ports, managers);
   }
 
   private static String dataHost(NodeRecord record) {

@@ -20,7 +20,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
@@ -99,23 +98,27 @@ final class PeerPaths implements Closeable {
     entries = next;
     byAddress.values().retainAll(new HashSet<>(next.values().stream().map(Entry::path).toList()));
     var wanted = new HashMap<String, Peer>();
+    var nextKeys = new HashSet<String>();
     for (var entry : entries.values()) {
       entry.probed.ifPresent(address -> byAddress.put(address, entry.path));
       var ends = entry.path.step(sessions.get(entry.key), period, now);
       if (!entry.key.isEmpty() && !ends) {
-        var addresses = new HashSet<>(TunnelTable.addresses(entry.peer));
-        wanted.put(entry.key, new Peer(addresses, entry.endpoint, keepalive));
-        key(entry.peer.getNextKey())
-            .ifPresent(key -> wanted.putIfAbsent(key, new Peer(Set.of(), "", 0)));
+        // A node that reports another's key must not take that node's addresses from the link.
+        wanted
+            .computeIfAbsent(entry.key, _ -> new Peer(new HashSet<>(), entry.endpoint, keepalive))
+            .addresses()
+            .addAll(TunnelTable.addresses(entry.peer));
+        key(entry.peer.getNextKey()).ifPresent(nextKeys::add);
       }
     }
+    nextKeys.forEach(key -> wanted.putIfAbsent(key, new Peer(new HashSet<>(), "", 0)));
     for (var entry : entries.values()) {
       var relay = relay(table, entry).map(via -> wanted.get(via.key));
       var direct = wanted.get(entry.key);
       if (relay.isPresent() && direct != null) {
         relay.get().addresses().addAll(direct.addresses());
         // The keepalives go on trying the direct way.
-        wanted.put(entry.key, new Peer(Set.of(), entry.endpoint, KEEPALIVE));
+        wanted.put(entry.key, new Peer(new HashSet<>(), entry.endpoint, KEEPALIVE));
       }
     }
     return wanted;

@@ -15,13 +15,15 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.TunnelUpdate;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashSet;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -43,14 +45,12 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   /// How often the link is read while a peer changes its key; its packets are lost until then.
   private static final Duration HURRY = Duration.ofMillis(20);
 
-  private static final String RULES = "tunnel's rules";
-  private static final String ROUTES = "tunnel's routes";
-
   /// The managers' RPC ports, which stay beside the tunnel. Raft has the next port.
   ///
   /// @param own 0 on a worker
   /// @param all not empty
-  public record RpcPorts(int own, Set<Integer> all) {}
+  /// @param managers where this node calls them
+  public record RpcPorts(int own, Set<Integer> all, Set<InetSocketAddress> managers) {}
 
   private final Underlay node;
   private final Path file;
@@ -68,7 +68,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private final AtomicBoolean started = new AtomicBoolean();
   private final Set<Integer> dialled = ConcurrentHashMap.newKeySet();
   private volatile TunnelTable table = TunnelTable.OFF;
-  private volatile Set<Integer> carried = Set.of();
+  private volatile Set<InetSocketAddress> replicas = Set.of();
   private volatile Set<Integer> targets = Set.of();
   private volatile int transferPort;
 
@@ -80,8 +80,14 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private volatile long hurryUntil;
   private volatile boolean closed;
 
-  // Guarded by this.
+  /// Guards the routes, the rules and the file, so that [#settle] never waits for WireGuard or a
+  /// firewall. It is taken after the lock of this.
+  private final Object sealing = new Object();
+
   private TunnelTable stored = TunnelTable.OFF;
+  private volatile boolean unguarded;
+
+  // Guarded by this.
   private TunnelKeys keys = new TunnelKeys();
   private @Nullable PeerPaths paths;
   private boolean borrows;
@@ -152,11 +158,11 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     return now.isOn() ? now.port() : 0;
   }
 
-  /// Sets the ports at which the nodes' proxies reach replicas.
+  /// Sets where the nodes' proxies reach replicas.
   ///
   /// @param inside the ports that this node's replicas have in their own namespaces
-  public void carry(Set<Integer> ports, Set<Integer> inside) {
-    carried = Set.copyOf(ports);
+  public void carry(Set<InetSocketAddress> all, Set<Integer> inside) {
+    replicas = Set.copyOf(all);
     targets = Set.copyOf(inside);
   }
 
@@ -180,18 +186,8 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
 
   @Override
   public void settle() throws IOException {
-    if (!table.isOn()) {
-      return;
-    }
-    synchronized (this) {
-      if (!closed && stored.isOn() && table.equals(stored)) {
-        seal(stored, false);
-      } else {
-        converge();
-      }
-      if (errors.all().containsKey(RULES) || errors.all().containsKey(ROUTES)) {
-        throw new IOException("this node can't encrypt its traffic: " + error());
-      }
+    if (table.isOn() && !seal(false)) {
+      throw new IOException("this node can't encrypt its traffic: " + error());
     }
   }
 
@@ -228,13 +224,12 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     }
     idleNanos = repairAt - now;
     if (!wanted.isOff()) {
-      errors.attempt("tunnel's file", () -> store(wanted));
-      var sealed = seal(wanted, repair);
-      if (errors.attempt("tunnel's link", () -> connect(wanted, repair, now)) && sealed) {
-        next.setPhase(wanted.phase());
-      }
       if (repair) {
         errors.attempt("tunnel's firewall", () -> openFirewall(wanted));
+      }
+      var sealed = seal(repair);
+      if (errors.attempt("tunnel's link", () -> connect(wanted, repair, now)) && sealed) {
+        next.setPhase(wanted.phase());
       }
     }
     keys.describe(next);
@@ -265,35 +260,59 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   }
 
   /// Keeps Skein's traffic from all ways but the link, whether the link exists or not.
-  private boolean seal(TunnelTable wanted, boolean repair) {
-    var peers =
-        wanted.peersOf(node.nodeId()).stream()
-            .flatMap(peer -> TunnelTable.addresses(peer).stream())
-            .toList();
-    var ports = new HashSet<>(carried);
-    ports.addAll(dialled);
-    var traffic =
-        new TunnelTraffic(wanted, link.name(), own, peers, rpc.get(), transferPort, ports, targets);
-    var chains = traffic.chains(report().map(NodeTunnel::getMtu).orElse(0));
-    var tasks = wanted.isOn() ? assigned : List.<PortConfig>of();
-    if (repair) {
-      routes.forget();
+  private boolean seal(boolean repair) {
+    synchronized (sealing) {
+      var wanted = table;
+      if (closed || wanted.isOff()) {
+        return true;
+      }
+      errors.attempt("tunnel's file", () -> store(wanted));
+      if (repair) {
+        routes.forget();
+      }
+      var traffic = traffic(wanted);
+      var routed =
+          errors.attempt("tunnel's routes", () -> routes.seal(traffic, nanoTime.getAsLong()));
+      return errors.attempt("tunnel's rules", () -> filter(traffic, repair)) && routed;
     }
-    var routed = errors.attempt(ROUTES, () -> routes.seal(traffic, nanoTime.getAsLong()));
-    return errors.attempt(
-            RULES,
-            () -> {
-              rules.apply(chains, repair);
-              if (tasks != null) {
-                taskRules.apply(TunnelTraffic.taskChains(link.name(), tasks), repair);
-              }
-            })
-        && routed;
+  }
+
+  private TunnelTraffic traffic(TunnelTable wanted) {
+    var carried = replicas;
+    var peers = new TreeSet<>(Comparator.comparing(InetAddress::getHostAddress));
+    wanted.peersOf(node.nodeId()).forEach(peer -> peers.addAll(TunnelTable.addresses(peer)));
+    // The mesh's table may name a node that this table does not have yet, or has no longer.
+    carried.stream()
+        .map(InetSocketAddress::getAddress)
+        .distinct()
+        .filter(address -> !own.contains(address))
+        .flatMap(address -> TunnelTable.usable(address.getHostAddress()).stream())
+        .forEach(peers::add);
+    return new TunnelTraffic(
+        wanted,
+        link.name(),
+        own,
+        List.copyOf(peers),
+        rpc.get(),
+        transferPort,
+        dialled,
+        carried,
+        targets);
+  }
+
+  private void filter(TunnelTraffic traffic, boolean repair) throws IOException {
+    rules.apply(traffic.chains(report().map(NodeTunnel::getMtu).orElse(0), unguarded), repair);
+    var tasks = assigned;
+    if (tasks != null) {
+      taskRules.apply(TunnelTraffic.taskChains(link.name(), tasks, traffic.table().isOn()), repair);
+    }
   }
 
   private void connect(TunnelTable wanted, boolean repair, long now) throws IOException {
     if (repair || !node.host().links().contains(link.name())) {
-      routes.forget();
+      synchronized (sealing) {
+        routes.forget();
+      }
       borrows = link.raise(program, own);
     }
     var all = paths == null ? new PeerPaths(node.host(), node.nodeId(), own, this::hurry) : paths;
@@ -307,7 +326,9 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     }
     link.listen(state, key, wanted.port());
     link.connect(state, all.step(wanted, state.sessions(), borrows, now));
-    routes.lead(link.name(), own, all.mtus());
+    synchronized (sealing) {
+      routes.lead(link.name(), own, all.mtus());
+    }
     if (switching) {
       all.announceNewKey();
     }
@@ -321,7 +342,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   }
 
   private void openFirewall(TunnelTable wanted) throws IOException {
-    Firewall.openAll(node.host(), Tunnels.LINK_PREFIX);
+    unguarded = Firewall.openAll(node.host(), Tunnels.LINK_PREFIX);
     if (wanted.node(node.nodeId()).getManager()) {
       IpForwarding.repair(node.host());
     }
@@ -329,10 +350,16 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
 
   private void turnOff() throws IOException {
     stopProbes();
-    if (report != null || Files.exists(file)) {
-      remove();
+    synchronized (sealing) {
+      // A newer table may be in effect already.
+      if (!table.isOff()) {
+        return;
+      }
+      stored = TunnelTable.OFF;
+      if (report != null || Files.exists(file)) {
+        remove();
+      }
     }
-    stored = TunnelTable.OFF;
     keys = new TunnelKeys();
     errors.forget("");
     publish(null);
@@ -352,7 +379,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   /// Removes the tunnel of a node whose member has stopped, if it has one. Blocks.
   public static void purge(String nodeId, Path file) throws IOException {
     if (Files.exists(file)) {
-      var none = new RpcPorts(0, Set.of());
+      var none = new RpcPorts(0, Set.of(), Set.of());
       new Tunnel(Underlay.of(nodeId), file, "", () -> none, _ -> {}, () -> 0).remove();
     }
   }
@@ -367,7 +394,9 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   /// Blocks until a change that is under way is done.
   @Override
   public synchronized void close() {
-    closed = true;
+    synchronized (sealing) {
+      closed = true;
+    }
     errors.attempt("tunnel's probes", this::stopProbes);
     wake();
   }

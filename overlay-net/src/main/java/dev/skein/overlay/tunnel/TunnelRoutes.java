@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.regex.Pattern;
 
 /// The tunnel's routing rules and routes. Behind each peer's route lies an `unreachable` one, which
@@ -32,13 +33,15 @@ final class TunnelRoutes {
   /// Tells our rules and routes from those of other programs.
   private static final String OURS = " protocol 83";
 
-  private static final Pattern RULE =
-      Pattern.compile("(?m)^(\\d+):(?:.*? ((?:[sd]port|fwmark) \\S+))?.* proto 83\\b");
+  private static final Pattern RULE = Pattern.compile("(?m)^(\\d+):(.*) proto 83\\b");
+  private static final Pattern SELECTOR =
+      Pattern.compile(" (to|fwmark|ipproto|[sd]port) (?:ipproto-)?(\\S+)");
   private static final Pattern UNREACHABLE = Pattern.compile("(?m)^unreachable (\\S+)");
   private static final Pattern ROUTE =
       Pattern.compile("(?m)^(\\S+) dev .* src (\\S+) .*mtu lock (\\d+)");
 
-  /// @param key a selector that no other rule of the priority has, as `ip` lists it
+  /// @param key those of its selectors that [#SELECTOR] finds, in the order in which `ip` lists
+  ///   them
   record Rule(int priority, String key, String rest) {}
 
   private final Namespace host;
@@ -176,7 +179,13 @@ final class TunnelRoutes {
   private Set<String> listRules(String family) throws IOException {
     var names = new HashSet<String>();
     for (var match : RULE.matcher(host.run("ip", "-N", family, "rule")).results().toList()) {
-      names.add("pref " + match.group(1) + " " + (match.group(2) == null ? "" : match.group(2)));
+      var key = new StringJoiner(" ", "pref " + match.group(1) + " ", "");
+      for (var selector : SELECTOR.matcher(match.group(2)).results().toList()) {
+        var kind = selector.group(1);
+        var value = selector.group(2);
+        key.add(kind).add(kind.equals("to") ? IpArguments.address(value).getHostAddress() : value);
+      }
+      names.add(key.toString());
     }
     return names;
   }

@@ -76,7 +76,7 @@ record TunnelTable(
     return peer.getAddrsList().stream().flatMap(text -> usable(text).stream()).toList();
   }
 
-  private static Optional<InetAddress> usable(String text) {
+  static Optional<InetAddress> usable(String text) {
     return NumericAddress.parse(text)
         .filter(it -> !it.isLoopbackAddress() && !it.isAnyLocalAddress())
         .filter(it -> !it.isMulticastAddress());

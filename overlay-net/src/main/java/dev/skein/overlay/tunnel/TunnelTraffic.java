@@ -3,6 +3,7 @@ package dev.skein.overlay.tunnel;
 import static dev.skein.overlay.wiring.IpArguments.family;
 import static dev.skein.overlay.wiring.IpArguments.set;
 
+import dev.skein.host.net.Firewall;
 import dev.skein.host.net.NftRule;
 import dev.skein.model.Ports;
 import dev.skein.overlay.HostTaskNetwork;
@@ -10,7 +11,10 @@ import dev.skein.overlay.tunnel.TunnelRoutes.Rule;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;
 import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PublishMode;
+import java.net.Inet4Address;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,9 +26,10 @@ import java.util.stream.Stream;
 /// drop them elsewhere. Either kind alone keeps plain text off the wire. Pure.
 ///
 /// @param own this node's addresses
-/// @param peers the other nodes' addresses
+/// @param peers the other nodes' addresses, and all others at which a proxy reaches a replica
 /// @param transferPort where this node sends blobs; 0 while it does not
-/// @param carried further ports that nodes connect to
+/// @param dialled the ports from which this node gets blobs
+/// @param replicas where proxies connect to
 /// @param targets the ports from which tasks answer, before the translation
 record TunnelTraffic(
     TunnelTable table,
@@ -33,7 +38,8 @@ record TunnelTraffic(
     List<InetAddress> peers,
     Tunnel.RpcPorts rpc,
     int transferPort,
-    Set<Integer> carried,
+    Set<Integer> dialled,
+    Set<InetSocketAddress> replicas,
     Set<Integer> targets) {
 
   /// Marks the answers to what came through the link, and numbers the table of the peers' routes.
@@ -47,6 +53,9 @@ record TunnelTraffic(
 
   /// The leader also probes hosts there.
   private static final int DEFAULT_TRANSFER_PORT = 7946;
+
+  /// No routing rule can name it.
+  private static final int LAST_PORT = 0xffff;
 
   private static final String ASSIGNED =
       HostTaskNetwork.FIRST_PORT + "-" + HostTaskNetwork.LAST_PORT;
@@ -64,35 +73,64 @@ record TunnelTraffic(
     rules.add(new Rule(99, "", "nop"));
     rules.add(new Rule(91, "fwmark 0x%x".formatted(BESIDE), skip));
     rules.add(new Rule(91, "", "iif " + link + " " + inside));
-    var probes = "dport %d ipproto 17 lookup %d".formatted(PathProbes.PORT, PROBING);
-    rules.add(new Rule(92, "sport " + PathProbes.PORT, probes));
+    var probes = "ipproto 17 sport %1$d dport %1$d".formatted(PathProbes.PORT);
+    rules.add(new Rule(92, probes, "lookup " + PROBING));
     rules.add(new Rule(93, "fwmark 0x%x".formatted(INSIDE), inside));
     if (!table.isOn()) {
       return rules;
     }
-    rules.add(new Rule(94, "dport " + table.port(), "ipproto 17 " + skip));
-    rpc.all().forEach(port -> rules.add(new Rule(95, "dport " + port, "ipproto 6 " + skip)));
+    // Without nftables, nothing would mark or translate these answers.
+    for (var port : targets.stream().filter(port -> ipv4 && port < LAST_PORT).toList()) {
+      rules.add(new Rule(93, "sport " + port, "from " + Uplinks.RANGE + " " + inside));
+    }
+    rules.add(new Rule(94, "ipproto 17 dport " + table.port(), skip));
+    for (var replica : atRpcPorts()) {
+      if (replica.getAddress() instanceof Inet4Address == ipv4) {
+        var match = "to %s ipproto 6 dport %d".formatted(host(replica), replica.getPort());
+        rules.add(new Rule(94, match, inside));
+      }
+    }
+    rpc.all().forEach(port -> rules.add(new Rule(95, "ipproto 6 dport " + port, skip)));
     if (rpc.own() != 0) {
-      rules.add(new Rule(95, "sport " + rpc.own(), "ipproto 6 " + skip));
+      rules.add(new Rule(95, "ipproto 6 sport " + rpc.own(), skip));
     }
     // ICMP's errors quote packets. The kernel compares their type and code as it does a port.
     for (var types : ipv4 ? List.of("768-1535", "2816-3071") : List.of("256-1279")) {
-      rules.add(new Rule(96, "dport " + types, "ipproto %d %s".formatted(ipv4 ? 1 : 58, inside)));
+      rules.add(new Rule(96, "ipproto %d dport %s".formatted(ipv4 ? 1 : 58, types), inside));
     }
-    // Routing rules can't name the last port, so its packets are dropped.
-    for (var port : ports().stream().filter(port -> !port.equals("65535")).toList()) {
-      rules.add(new Rule(97, "dport " + port, inside));
-      rules.add(new Rule(97, "sport " + port, inside));
+    var ports = new ArrayList<>(ports());
+    if (ports.remove(String.valueOf(LAST_PORT))) {
+      // It is what remains when all others are skipped. A new connection has no source yet.
+      var others = "port 1-" + (LAST_PORT - 1);
+      rules.add(new Rule(97, "s" + others + " d" + others, skip));
+      if (ipv4) {
+        rules.add(new Rule(97, "d" + others, "from 0.0.0.0/32 " + skip));
+      }
+      Stream.of(6, 17, 132).forEach(kind -> rules.add(new Rule(98, "ipproto " + kind, inside)));
     }
-    // Without nftables, nothing would mark or translate these answers.
-    for (var port : targets.stream().filter(port -> ipv4 && port < 0xffff).toList()) {
-      rules.add(new Rule(98, "sport " + port, "from " + Uplinks.RANGE + " " + inside));
+    for (var port : ports) {
+      rules.add(new Rule(96, "dport " + port, inside));
+      rules.add(new Rule(96, "sport " + port, inside));
     }
     return rules;
   }
 
+  /// A replica on a worker can have the port that managers have for RPC.
+  private List<InetSocketAddress> atRpcPorts() {
+    return replicas.stream()
+        .filter(replica -> rpc.all().contains(replica.getPort()))
+        .filter(
+            replica -> peers.contains(replica.getAddress()) && !rpc.managers().contains(replica))
+        .toList();
+  }
+
+  private static String host(InetSocketAddress replica) {
+    return replica.getAddress().getHostAddress();
+  }
+
   private List<String> ports() {
-    var single = new TreeSet<>(carried);
+    var single = new TreeSet<>(dialled);
+    replicas.forEach(replica -> single.add(replica.getPort()));
     single.addAll(
         List.of(
             table.dataPathPort(), table.dataPathPort() + 1, DEFAULT_TRANSFER_PORT, transferPort));
@@ -102,7 +140,8 @@ record TunnelTraffic(
   }
 
   /// @param mtu the smallest to any peer; 0 if unknown
-  Map<String, Chain> chains(int mtu) {
+  /// @param unguarded whether the host's firewall accepts everything from the link
+  Map<String, Chain> chains(int mtu, boolean unguarded) {
     var answer =
         "ct direction reply ct mark { %d, %d } meta mark set ct mark".formatted(INSIDE, BESIDE);
     var arriving =
@@ -132,6 +171,11 @@ record TunnelTraffic(
       arriving.addAll(List.of(wireGuard, "tcp sport %s accept".formatted(rpcPorts)));
       arriving.add("ct direction reply " + ports.formatted("sport"));
       leaving.add("meta mark vmap { %d : drop, %d : accept }".formatted(INSIDE, BESIDE));
+      for (var replica : atRpcPorts()) {
+        leaving.add(
+            "%s daddr %s tcp dport %d drop"
+                .formatted(family(replica.getAddress()), host(replica), replica.getPort()));
+      }
       leaving.addAll(List.of(wireGuard, "tcp dport %s accept".formatted(rpcPorts)));
       leaving.add("tcp sport %d accept".formatted(rpc.own()));
       leaving.addAll(List.of(ports.formatted("dport"), ports.formatted("sport")));
@@ -139,7 +183,14 @@ record TunnelTraffic(
       // A connection keeps its mark from an earlier tunnel, and this one may not work yet.
       arriving.add("ct direction original ct mark %d ct mark set 0".formatted(INSIDE));
     }
+    var open = new ArrayList<>(listeners());
+    open.add("tcp . " + DEFAULT_TRANSFER_PORT);
+    var others = "iifname %s meta mark != %d drop".formatted(link, Firewall.ADMITTED);
     return Map.of(
+        "admitted", admitted(link, open),
+        "others",
+            new Chain("filter hook input priority -140", unguarded ? List.of(others) : List.of()),
+        "transit", new Chain("filter hook forward priority -150", transit()),
         "listeners", closed(link, table.isOn() ? listeners() : List.of()),
         "arriving", new Chain("filter hook prerouting priority -150", arriving),
         "answers", new Chain("route hook output priority -150", List.of(answer)),
@@ -153,6 +204,15 @@ record TunnelTraffic(
     var tcp = Stream.of(transferPort, rpc.own() == 0 ? 0 : rpc.own() + 1).filter(port -> port != 0);
     return Stream.concat(udp.map(port -> "udp . " + port), tcp.map(port -> "tcp . " + port))
         .toList();
+  }
+
+  /// A peer reaches tasks and other peers through this node, but no network behind it.
+  private List<String> transit() {
+    return List.of(
+        "iifname != " + link + " accept",
+        "oifname " + link + " accept",
+        "ct status snat,dnat accept",
+        "drop");
   }
 
   /// The mesh's link is wider than the tunnel, and TCP would cross it in fragments.
@@ -172,12 +232,35 @@ record TunnelTraffic(
         .toList();
   }
 
-  /// Closes the ports that this node has assigned to its tasks.
-  static Map<String, Chain> taskChains(String link, List<PortConfig> assigned) {
-    var ports =
-        assigned.stream()
-            .map(port -> NftRule.number(Ports.protocol(port)) + " . " + port.getPublishedPort());
-    return Map.of("listeners", closed(link, ports.sorted().toList()));
+  /// Opens the ports of this node's tasks to the link.
+  ///
+  /// @param close whether those that the node has chosen are closed to all others
+  static Map<String, Chain> taskChains(String link, List<PortConfig> ports, boolean close) {
+    var chosen =
+        ports.stream()
+            .filter(port -> close && port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST);
+    return Map.of(
+        "listeners", closed(link, words(chosen)),
+        "admitted", admitted(link, words(ports.stream())));
+  }
+
+  private static List<String> words(Stream<PortConfig> ports) {
+    return ports
+        .map(port -> NftRule.number(Ports.protocol(port)) + " . " + port.getPublishedPort())
+        .sorted()
+        .toList();
+  }
+
+  /// Lets answers, and packets for these ports, pass the host's firewall. It judges all others.
+  private static Chain admitted(String link, List<String> ports) {
+    var mark = "meta mark set " + Firewall.ADMITTED + " accept";
+    var rules = new ArrayList<String>();
+    rules.add("iifname != " + link + " accept");
+    rules.add("ct state established,related " + mark);
+    if (!ports.isEmpty()) {
+      rules.add("meta l4proto . th dport " + set(ports.stream()) + " " + mark);
+    }
+    return new Chain("filter hook input priority -150", rules);
   }
 
   /// Comes before any translation of the port.

@@ -7,8 +7,10 @@ import dev.skein.proto.v1.TunnelPeer;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelUpdate;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class TunnelTableTest {
@@ -74,15 +76,37 @@ class TunnelTableTest {
 
   @Test
   void anRpcPortInsideTheTasksRangeStaysBesideTheTunnel() {
-    var rpc = new Tunnel.RpcPorts(23_770, Set.of(23_770));
+    var rpc = new Tunnel.RpcPorts(23_770, Set.of(23_770), Set.of());
+
+    assertThat(rules(rpc, at("192.0.2.2", 8080), at("192.0.2.2", 25_000)))
+        .containsSubsequence(
+            "95 ipproto 6 dport 23770",
+            "95 ipproto 6 sport 23770",
+            "96 dport 20000-29999",
+            "96 dport 8080")
+        .doesNotContain("96 dport 25000");
+  }
+
+  @Test
+  void aReplicaAtAnRpcPortPassesTheTunnelUnlessItClaimsToBeAManager() {
+    var manager = at("192.0.2.1", 2377);
+    var rpc = new Tunnel.RpcPorts(0, Set.of(2377), Set.of(manager));
+
+    assertThat(rules(rpc, manager, at("192.0.2.2", 2377)))
+        .containsSubsequence("94 to 192.0.2.2 ipproto 6 dport 2377", "95 ipproto 6 dport 2377")
+        .noneMatch(rule -> rule.contains("192.0.2.1"));
+  }
+
+  private static InetSocketAddress at(String address, int port) {
+    return new InetSocketAddress(address, port);
+  }
+
+  private static List<String> rules(Tunnel.RpcPorts rpc, InetSocketAddress... replicas) {
+    var peers = Stream.of(replicas).map(InetSocketAddress::getAddress).toList();
     var traffic =
         new TunnelTraffic(
-            table(), "skw0", List.of(), List.of(), rpc, 0, Set.of(8080, 25_000), Set.of());
-
-    assertThat(traffic.rules(true).stream().map(rule -> rule.priority() + " " + rule.key()))
-        .containsSubsequence(
-            "95 dport 23770", "95 sport 23770", "97 dport 20000-29999", "97 dport 8080")
-        .doesNotContain("97 dport 25000");
+            table(), "skw0", List.of(), peers, rpc, 0, Set.of(), Set.of(replicas), Set.of());
+    return traffic.rules(true).stream().map(rule -> rule.priority() + " " + rule.key()).toList();
   }
 
   private static TunnelPeer.Builder node(String id) {

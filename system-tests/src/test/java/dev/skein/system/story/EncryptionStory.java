@@ -388,4 +388,20 @@ abstract class EncryptionStory extends ContainerLabStory {
     kept.clear();
     assertEncrypted(capture(() -> Await.soon("the new node serves", EncryptionStory::useAllWays)));
   }
+
+  @Test
+  @Order(9)
+  @ReleaseOnly(cheaper = "RaftAtRpcPortTest")
+  void aManagerJoinsAndLeavesThroughTheJoinPortAlone() throws Exception {
+    var capture =
+        capture(
+            () -> {
+              skein("node promote w1");
+              skein("service rm echo caller");
+              skein("node demote w1");
+            });
+    assertThat(capture.packets("dst host %s and tcp dst port 2377".formatted(far.address())))
+        .isNotEmpty();
+    assertThat(capture.packets("tcp port 2378")).isEmpty();
+  }
 }

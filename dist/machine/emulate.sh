@@ -32,7 +32,7 @@ repository() {
   echo $! >"$work/repository.pid"
 }
 
-# boot N IMAGE: starts a machine with a fresh disk. Its console is in $work/N.log.
+# boot N IMAGE [QEMU'S OPTIONS]: starts a machine with a fresh disk. Its console is in $work/N.log.
 boot() {
   case $(cat "$2/architecture") in
     # Debian 13's systemd can't mount anything on the processor "max" of QEMU 7.2.
@@ -49,13 +49,14 @@ Host m$1 10.213.0.$1
   IdentityFile $2/key
   UserKnownHostsFile $2/known_hosts
   UpdateHostKeys no
+  KexAlgorithms curve25519-sha256
   BatchMode yes
   ConnectTimeout 120
   ServerAliveInterval 60
 END
   options="rw console=$console mitigations=off net.ifnames=0 systemd.show_status=error systemd.default_timeout_start_sec=10min"
-  # shellcheck disable=SC2086 # The command is words.
-  $qemu -accel tcg -smp 2 -m 3072 -nodefaults -display none -serial "file:$work/$1.log" \
+  # shellcheck disable=SC2086 # Command and options are words.
+  $qemu ${3:-} -accel tcg -m 3072 -nodefaults -display none -serial "file:$work/$1.log" \
     -kernel "$2/kernel" -initrd "$2/initrd" \
     -append "$options systemd.hostname=m$1 ip=10.213.0.$1::10.213.0.254:24::eth0:off" \
     -drive "file=$work/$1.disk,if=virtio,cache=unsafe" -device virtio-rng-pci \

@@ -39,7 +39,7 @@ class HostTaskNetworkTest {
 
           @Override
           public void settle() throws IOException {
-            if (guarded.size() > 1) {
+            if (guarded.size() > 2) {
               throw new IOException("nft failed");
             }
           }
@@ -50,7 +50,7 @@ class HostTaskNetworkTest {
 
     assertThatThrownBy(() -> attach(guardedNetwork, "b", List.of(assigned)))
         .hasMessage("nft failed");
-    assertThat(guarded).containsExactly(first.ports().getFirst());
+    assertThat(guarded).isEqualTo(first.ports());
   }
 
   private HostTaskNetwork network(long seed) {

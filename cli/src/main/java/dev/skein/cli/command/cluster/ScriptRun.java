@@ -20,8 +20,8 @@ final class ScriptRun implements AutoCloseable {
   /// Takes the script from standard input, and leaves the rest of the input to it. It skips a
   /// password that sudo has not asked for. Every login shell passes it on in single quotes.
   static final String LOADER =
-      "until [ \"$l\" = script ]; do read -r l || exit; done; read -r l;"
-          + " eval \"$(echo \"$l\" | base64 -d)\"";
+      "echo; echo \"skein> loader\"; until [ \"$l\" = script ]; do read -r l || exit; done;"
+          + " read -r l; eval \"$(echo \"$l\" | base64 -d)\"";
 
   private static final String MARK = "skein> ";
 
@@ -50,7 +50,10 @@ final class ScriptRun implements AutoCloseable {
         timedOut
             .completeOnTimeout(true, limit.toSeconds(), TimeUnit.SECONDS)
             .thenRun(process::destroy);
-    send(password + "\nscript\n" + encoded("machine.sh"));
+    send(password);
+    // sudo-rs swallows what arrives together with the password.
+    var _ = readUntil("loader", Listener.NONE);
+    send("script\n" + encoded("machine.sh"));
   }
 
   /// Returns a resource of this package in Base64.

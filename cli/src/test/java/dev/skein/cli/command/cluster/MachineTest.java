@@ -45,13 +45,17 @@ class MachineTest {
     try (var run = run("", Machine.BRIEF, "pack", "0", "none")) {
       assertThatThrownBy(() -> run.finish(Listener.NONE)).hasMessage("it has another package");
     }
-    try (var run = run("echo no tty >&2; exit; ", Machine.BRIEF, "facts")) {
-      assertThatThrownBy(() -> run.finish(Listener.NONE))
-          .hasMessage("the step \"facts\" failed: no tty");
-    }
-    try (var run = run("exec cat >/dev/null 3>&1; ", Duration.ZERO, "facts")) {
-      assertThatThrownBy(() -> run.readUntil("done", Listener.NONE))
-          .hasMessageContaining("took over");
+    assertThatThrownBy(() -> run("echo no tty >&2; exit; ", Machine.BRIEF, "facts"))
+        .hasMessage("the step \"facts\" failed: no tty");
+    assertThatThrownBy(() -> run("exec cat 3>&1 >/dev/null; ", Duration.ZERO, "facts"))
+        .hasMessageContaining("took over");
+  }
+
+  @Test
+  void theScriptPassesASudoThatReadsMoreThanThePassword() throws IOException {
+    var sudo = "dd bs=64k count=1 >/dev/null 2>&1; ";
+    try (var run = run(sudo, Machine.BRIEF, "probe", ScriptRun.encoded("probe.pl"))) {
+      assertThat(run.finish(Listener.NONE)).containsKey("done");
     }
   }
 

@@ -66,8 +66,10 @@ record MachineFacts(String name, Map<String, String> report) {
       return "it belongs to another cluster, or was removed from this one; to give that up with its"
                  + " tasks, run there: skein swarm leave --force";
     } else if (cluster.named(hostname).isPresent()) {
-      return "the cluster has a node %s already; remove that with \"skein node rm\", or %s"
-          .formatted(hostname, RENAME);
+      // A daemon calls itself inactive until its join is complete.
+      var joining = text("state").isEmpty() ? "" : "if it is still joining, try again; otherwise ";
+      return "the cluster has a node %s already; %sremove that with \"skein node rm\", or %s"
+          .formatted(hostname, joining, RENAME);
     } else if (text("problems").isEmpty() && candidates().isEmpty()) {
       return "it has no address that other nodes could use: name one with --advertise-addr";
     }

@@ -169,7 +169,11 @@ final class NodePlanner {
   private void reportClosed(MachineFacts machine, InetAddress address, String protocol) {
     var from = without(machine, address, protocol);
     var port = port(protocol, cluster) + "/" + protocol;
-    if (!from.isEmpty()) {
+    if (from.equals(List.of(machine.name())) && !machine.owns(address)) {
+      problems.add(
+          "%s: it does not have the address %s, and does not reach itself there on %s: allow that port at its provider, or choose another address with --advertise-addr"
+              .formatted(machine.name(), address.getHostAddress(), port));
+    } else if (!from.isEmpty()) {
       problems.add(
           "%s: %s at %s is closed to %s; %s"
               .formatted(

@@ -264,6 +264,7 @@ public final class ProductionOffers {
     var arguments = new ArgumentParser(leaf.flags(), true).parse(words, leaf.argumentsMin());
     var code = leaf.action().run(context, arguments);
     arguments.printWarnings(context);
+    flush();
     if (code != ExitCode.SUCCESS) {
       throw new FailureException("That did not work. Try again, or skip it.");
     }

@@ -146,6 +146,15 @@ class NodePlannerTest {
   }
 
   @Test
+  void aMistypedAddressIsNotBlamedOnAFirewallAlone() {
+    var mistyped = List.of(machine("a", "10.0.0.3", "10.0.0.3", "chosen", "10.0.0.33"));
+    assertThat(plan(mistyped, ClusterFacts.NONE, 5, matching(".*")).problems())
+        .singleElement()
+        .asString()
+        .contains("does not have the address 10.0.0.33", "--advertise-addr");
+  }
+
+  @Test
   void machinesBehindNatBecomeWorkersWithAddressesOfTheirOwn() {
     var homes =
         List.of(
@@ -203,6 +212,8 @@ class NodePlannerTest {
     assertThat(machine("b", "", "", "hostname", "a").problem(List.of(a), cluster))
         .contains("host name a too");
     assertThat(machine("m1", "", "").problem(List.of(), cluster)).contains("has a node m1 already");
+    assertThat(machine("m1", "", "", "state", "inactive").problem(List.of(), cluster))
+        .contains("if it is still joining, try again");
     assertThat(machine("b", "", "", "state", "active", "node", "other").problem(List.of(), cluster))
         .contains("another cluster");
     assertThat(machine("b", "", "", "problems", "no disk").problem(List.of(), cluster))

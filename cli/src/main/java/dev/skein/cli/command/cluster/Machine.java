@@ -133,7 +133,7 @@ final class Machine {
     return new MachineFacts(name(), report);
   }
 
-  /// Starts a function of the script, as root after [#logIn].
+  /// Starts a function of the script, as root after [#logIn]. Blocks until the loader runs.
   ///
   /// @param arguments begin with the function's name, and have no quotes
   ScriptRun start(Duration limit, String... arguments) throws IOException {

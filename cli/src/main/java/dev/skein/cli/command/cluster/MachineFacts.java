@@ -64,7 +64,7 @@ record MachineFacts(String name, Map<String, String> report) {
       return "";
     } else if (!text("state").isEmpty() && !text("state").equals("inactive")) {
       return "it belongs to another cluster, or was removed from this one; to give that up with its"
-                 + " tasks, run there: skein swarm leave --force";
+          + " tasks, run there: skein swarm leave --force";
     } else if (cluster.named(hostname).isPresent()) {
       // A daemon calls itself inactive until its join is complete.
       var joining = text("state").isEmpty() ? "" : "if it is still joining, try again; otherwise ";

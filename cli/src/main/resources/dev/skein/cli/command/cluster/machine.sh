@@ -62,12 +62,14 @@ resources() {
   done
 }
 
-# Says how to open the port PORT.
+# Says how to open the port PORT, and warns if the port of routes is closed.
 firewall() {
   if has ufw && ufw status 2>/dev/null | grep -q '^Status: active'; then
     say opening 'run there: ufw allow PORT'
+    ufw status verbose | grep -qw 443 || say warning 'ufw keeps visitors from routes; run there: ufw allow 80,443/tcp'
   elif systemctl -q is-active firewalld; then
     say opening 'run there: firewall-cmd --permanent --add-port=PORT && firewall-cmd --reload'
+    firewall-cmd --list-all | grep -qwE 'https|443' || say warning 'firewalld keeps visitors from routes: allow http and https there'
   else
     say opening "neither ufw nor firewalld is active there, so the provider's firewall is the likely place to allow PORT"
   fi
@@ -179,8 +181,8 @@ do_facts() {
     say addresses "$(hostname -I)"
     # Connecting a UDP socket chooses the default route's source address, and sends nothing.
     say source "$(perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(Proto => "udp", PeerAddr => "192.0.2.1:9") and print $s->sockhost')"
-    resources
     firewall
+    resources
     membership
   else
     problem "it lacks apt or systemd, which Debian and Ubuntu have: install Skein there by hand, and run 'skein swarm join'"

@@ -47,12 +47,9 @@ lan() {
 
 # machine N ROOT_FILE_SYSTEM [BRIDGE ADDRESS]: makes machine N, whose files are in $work/nN.
 machine() {
-  cp -a "$2" "$work/n$1"
+  cp -a "$2/." "$work/n$1"
   echo "n$1" >"$work/n$1/etc/hostname"
   echo "127.0.0.1 localhost n$1" >"$work/n$1/etc/hosts"
-  # Tasks get their own file in place of this one, which must exist.
-  echo "nameserver 127.0.0.1" >"$work/n$1/etc/resolv.conf"
-  : >"$work/n$1/etc/resolv.conf"
   ip netns add "n$1"
   ip link add "n$1" up master "${3:-lan}" type veth peer name eth0 netns "n$1"
   ip -n "n$1" address add "${4:-10.213.0.$1}/24" dev eth0

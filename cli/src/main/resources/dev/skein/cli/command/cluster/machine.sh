@@ -34,6 +34,16 @@ free_mib() { df -Pm "$1" | awk 'NR == 2 { print $4 }'; }
 # problem TEXT: notes what keeps this machine from becoming a node.
 problem() { problems="${problems:+$problems; also, }$1"; }
 
+info() { SKEIN_NO_RESIDENT=1 timeout 100 skein -H unix://$socket info --format "$1"; }
+
+# A join goes on when its client is interrupted, and the daemon calls itself inactive until the end.
+await_join() {
+  deadline=$(($(date +%s) + 90))
+  while [ -e /var/lib/skein/node.txt ] && [ "$(info '{{.Swarm.LocalNodeState}}')" = inactive ] && [ "$(date +%s)" -lt $deadline ]; do
+    sleep 1
+  done
+}
+
 membership() {
   format='skein> node {{.Swarm.NodeID}}
 skein> state {{.Swarm.LocalNodeState}}
@@ -42,7 +52,7 @@ skein> cluster {{with .Swarm.Cluster}}{{.Spec.Name}}{{end}}
 {{if and .Swarm.ControlAvailable .Swarm.Error}}skein> error it manages a cluster that does not answer now: {{.Swarm.Error}}{{end}}'
   if [ -S $socket ] && ! dpkg-query -S /usr/lib/skein/release >/dev/null 2>&1; then
     problem 'it runs a Skein that is not from the Debian package: stop that, or join it by hand'
-  elif ! { [ -S $socket ] && SKEIN_NO_RESIDENT=1 timeout 100 skein -H unix://$socket info --format "$format"; }; then
+  elif ! { [ -S $socket ] && await_join && info "$format"; }; then
     [ ! -e /var/lib/skein/node.txt ] ||
       problem 'it belongs to a cluster, but its daemon does not answer; run there: systemctl start skein'
   fi

@@ -152,6 +152,8 @@ record TunnelTraffic(
                 answer,
                 "iifname " + trusted(link) + " accept"));
     var leaving = new ArrayList<>(List.of("oifname { lo, %s, %s } accept".formatted(link, MESH)));
+    // A restart of systemd-networkd deletes the routing rules, until their next repair.
+    leaving.add("udp sport %1$d udp dport %1$d drop".formatted(PathProbes.PORT));
     var ports = "meta l4proto { tcp, udp, sctp } th %s " + set(ports().stream()) + " drop";
     for (var family : table.isOn() ? List.of("ip", "ip6") : List.<String>of()) {
       var some = peers.stream().filter(peer -> family(peer).equals(family)).toList();

@@ -135,6 +135,7 @@ final class RaftHealthWatch implements AutoCloseable {
     String hang = RaftLimits.STORAGE_HANG.toSeconds() + " s";
     Optional<PeerStatus> successor =
         membership.peers().stream()
+            .filter(peer -> !peer.leader())
             .filter(peer -> peer.matchIndex() != null && peer.matchIndex() > stored)
             .max(Comparator.comparing(PeerStatus::matchIndex));
     if (successor.isEmpty()) {

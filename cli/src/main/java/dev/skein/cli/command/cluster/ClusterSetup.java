@@ -17,6 +17,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import java.io.IOException;
+import java.net.Inet6Address;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.HashMap;
@@ -214,6 +215,11 @@ final class ClusterSetup {
         context.warn(
             "%s: no other node reaches it, so it is a worker behind NAT. If that is wrong: %s"
                 .formatted(machine.name(), machine.openingAdvice(cluster.udpPort() + "/udp")));
+      }
+      if (place.address() instanceof Inet6Address) {
+        context.warn(
+            machine.name()
+                + ": its address is IPv6, so its containers get no published ports and no routes");
       }
       if (!machine.text("warning").isEmpty()) {
         context.warn(machine.name() + ": " + machine.text("warning"));

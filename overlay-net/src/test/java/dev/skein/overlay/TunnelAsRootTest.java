@@ -229,6 +229,17 @@ class TunnelAsRootTest {
   }
 
   @Test
+  void aPeersNarrowInterfaceCountsAlthoughItsRouterFragments() throws IOException {
+    var wide = ends.add(ends.machine("wide", "192.0.2.1/24"), "192.0.2.1");
+    var router = ends.machine("router", "192.0.2.2/24");
+    var narrow = behind(router, "narrow", "198.51.100.2", "192.0.2.2");
+    router.ip(List.of("link set lan mtu 1300"));
+    narrow.place.host().ip(List.of("link set eth0 mtu 1300"));
+    ends.await("the keys", () -> narrow.report().getMtu() > 0);
+    ends.await("the MTU", () -> wide.report().getMtu() == 1216);
+  }
+
+  @Test
   void workersBehindNatMeetAtAManagerOverANarrowPathUntilADirectOneOpens() throws IOException {
     var manager = ends.add(ends.machine("manager", "192.0.2.1/24"), "192.0.2.1");
     manager.peer.setManager(true);

@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
 import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
+import java.util.function.ToIntFunction;
 
 /// Datagrams between daemons inside the tunnel. A probe comes back with its own size, and so tests
 /// both directions without ICMP. Thread-safe.
@@ -24,13 +25,21 @@ final class PathProbes implements Closeable {
 
   private final DatagramChannel channel;
   private final Thread receiver;
+  private final ToIntFunction<InetAddress> ceiling;
   private final ObjIntConsumer<InetAddress> answered;
   private final Consumer<InetAddress> switching;
 
+  /// @param ceiling the largest IP packet of a peer that gets an answer. A larger one may arrive in
+  ///   fragments, but would not fit this node's tasks.
   /// @param answered gets the size of each answer's IP packet
   /// @param switching gets each peer that is changing to its next key
-  PathProbes(Namespace host, ObjIntConsumer<InetAddress> answered, Consumer<InetAddress> switching)
+  PathProbes(
+      Namespace host,
+      ToIntFunction<InetAddress> ceiling,
+      ObjIntConsumer<InetAddress> answered,
+      Consumer<InetAddress> switching)
       throws IOException {
+    this.ceiling = ceiling;
     this.answered = answered;
     this.switching = switching;
     channel = host.call(DatagramChannel::open);
@@ -52,6 +61,12 @@ final class PathProbes implements Closeable {
     send(peer, NEW_KEY, 1);
   }
 
+  private void answer(InetAddress peer, int bytes) {
+    if (bytes + headerBytes(peer) <= ceiling.applyAsInt(peer)) {
+      send(peer, ANSWER, bytes);
+    }
+  }
+
   private void send(InetAddress peer, byte kind, int bytes) {
     try {
       channel.send(ByteBuffer.allocate(bytes).put(0, kind), new InetSocketAddress(peer, PORT));
@@ -66,7 +81,7 @@ final class PathProbes implements Closeable {
       try {
         var peer = ((InetSocketAddress) channel.receive(datagram.clear())).getAddress();
         switch (datagram.position() == 0 ? 0 : datagram.get(0)) {
-          case PROBE -> send(peer, ANSWER, datagram.position());
+          case PROBE -> answer(peer, datagram.position());
           case ANSWER -> answered.accept(peer, datagram.position() + headerBytes(peer));
           case NEW_KEY -> switching.accept(peer);
           default -> {}

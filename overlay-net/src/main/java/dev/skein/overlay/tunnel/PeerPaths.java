@@ -65,7 +65,7 @@ final class PeerPaths implements Closeable {
   private final String nodeId;
   private final List<InetAddress> own;
   private final PathProbes probes;
-  private final Map<InetAddress, PeerPath> byAddress = new ConcurrentHashMap<>();
+  private final Map<InetAddress, Entry> byAddress = new ConcurrentHashMap<>();
   private final Map<InetAddress, Integer> interfaceMtus = new HashMap<>();
   private Map<String, Entry> entries = Map.of();
 
@@ -78,9 +78,13 @@ final class PeerPaths implements Closeable {
     probes =
         new PathProbes(
             host,
-            (peer, bytes) ->
-                Optional.ofNullable(byAddress.get(peer)).ifPresent(path -> path.answered(bytes)),
+            peer -> known(peer).map(Entry::ceiling).filter(mtu -> mtu > 0).orElse(TunnelLink.MTU),
+            (peer, bytes) -> known(peer).ifPresent(entry -> entry.path.answered(bytes)),
             _ -> hurry.run());
+  }
+
+  private Optional<Entry> known(InetAddress peer) {
+    return Optional.ofNullable(byAddress.get(peer));
   }
 
   /// Returns the peers that the link should have now, by key.
@@ -96,11 +100,11 @@ final class PeerPaths implements Closeable {
         .peersOf(nodeId)
         .forEach(peer -> next.put(peer.getNodeId(), entry(table, peer, sessions, now)));
     entries = next;
-    byAddress.values().retainAll(new HashSet<>(next.values().stream().map(Entry::path).toList()));
+    byAddress.values().removeIf(entry -> !next.containsKey(entry.peer.getNodeId()));
     var wanted = new HashMap<String, Peer>();
     var nextKeys = new HashSet<String>();
     for (var entry : entries.values()) {
-      entry.probed.ifPresent(address -> byAddress.put(address, entry.path));
+      entry.probed.ifPresent(address -> byAddress.put(address, entry));
       var ends = entry.path.step(sessions.get(entry.key), period, now);
       if (!entry.key.isEmpty() && !ends) {
         // A node that reports another's key must not take that node's addresses from the link.

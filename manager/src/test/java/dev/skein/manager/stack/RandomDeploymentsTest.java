@@ -113,7 +113,7 @@ class RandomDeploymentsTest extends StackWorld {
       }
       case 7 -> {
         if (random.nextInt(3) == 0) {
-          commit(admission().remove(world.state(), "shop"));
+          commit(admission().remove(world.state(), "shop", false));
         }
       }
       case 8 -> world.changeLeader().settle();

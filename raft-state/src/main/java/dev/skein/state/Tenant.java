@@ -46,7 +46,7 @@ public final class Tenant {
   }
 
   public boolean hasStack(String name) {
-    return principal.getStacksList().stream().anyMatch(own -> covers(own, name));
+    return !name.isEmpty() && principal.getStacksList().stream().anyMatch(own -> covers(own, name));
   }
 
   private static boolean covers(String given, String stack) {

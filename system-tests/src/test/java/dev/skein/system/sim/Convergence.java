@@ -28,8 +28,9 @@ final class Convergence {
   /// The first thing that is not yet as it should be; null if there is none.
   @Nullable String whyNot() {
     for (var node : cluster.state().nodes().values()) {
+      // A restart that began before the calm may still be in its pause.
       if (node.getStatus().getState() != NodeState.NODE_STATE_READY
-          && cluster.worker(node.getId()).isUp()) {
+          && !cluster.worker(node.getId()).hasLeft()) {
         return "node " + node.getId() + " is " + node.getStatus().getState();
       }
     }

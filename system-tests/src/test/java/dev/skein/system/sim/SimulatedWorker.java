@@ -246,6 +246,10 @@ final class SimulatedWorker {
     left = true;
   }
 
+  boolean hasLeft() {
+    return left;
+  }
+
   void cutOff(boolean cut) {
     cutOff = cut;
     awaited &= !cut;

@@ -348,6 +348,7 @@ try {
     .entries()) {
     const path = `${evidence}/tab-${index + 1}.png`;
     await page.screenshot({ path, fullPage: true }).then(() => console.error(`See ${path}`), console.error);
+    await page.innerText("body").then((text) => console.error(text.replace(/\s+/g, " ").slice(0, 600)), console.error);
   }
   throw failure;
 } finally {

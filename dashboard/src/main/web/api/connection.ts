@@ -47,6 +47,8 @@ const SILENCE_MS = 5000;
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 3000;
 const REFUSED_RETRY_MS = 15_000;
+/** Only one manager knows a session from a time without a leader, and the address may lead to others too. */
+const LEADERLESS_TRIES = 10;
 
 const open = new Map<number, { request: Request; receive(message: Message): void }>();
 const listeners = new Set<() => void>();
@@ -54,6 +56,7 @@ let link: Link = { state: "connecting" };
 let socket: WebSocket | undefined;
 let lastId = 0;
 let retryMs = RETRY_MIN_MS;
+let triesLeft = 0;
 let timer: ReturnType<typeof setTimeout> | undefined;
 
 export const currentLink = (): Link => link;
@@ -93,6 +96,7 @@ export function connect(reason = ""): void {
       );
     }
     if (event.code !== SESSION_ENDED) return lose(event.reason, event.code === TOO_MANY);
+    if (triesLeft-- > 0) return lose(event.reason);
     forgetKey(key);
     connect(event.reason);
   };
@@ -107,6 +111,7 @@ function awaitSign(): void {
 function receive(message: Welcome | (Message & { ID?: number })): void {
   if ("Principal" in message) {
     retryMs = RETRY_MIN_MS;
+    triesLeft = message.Leaderless ? LEADERLESS_TRIES : 0;
     for (const [ID, { request }] of open) socket?.send(JSON.stringify({ ID, ...request }));
     setLink({
       state: "open",

@@ -24,7 +24,11 @@ import dev.skein.proto.v1.NodeSpec;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.Server;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
 import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
@@ -66,6 +70,7 @@ class DashboardTest {
   private Path socket;
   private URI link;
   private String origin;
+  private volatile boolean isLeaderAway;
 
   private record Session(String cookie, String key) {}
 
@@ -92,6 +97,18 @@ class DashboardTest {
             .addService(control)
             .addService(new TokenService(store, mutations, random, CLOCK))
             .intercept(CallerInterceptor.forLocalCalls(FakeNode.ID).resolving(store, CLOCK))
+            .intercept(
+                new ServerInterceptor() {
+                  @Override
+                  public <Q, A> ServerCall.Listener<Q> interceptCall(
+                      ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
+                    if (!isLeaderAway) {
+                      return next.startCall(call, headers);
+                    }
+                    call.close(Status.UNAVAILABLE, new Metadata());
+                    return new ServerCall.Listener<>() {};
+                  }
+                })
             .build()
             .start();
     channel = InProcessChannelBuilder.forName(directory.toString()).build();
@@ -261,6 +278,10 @@ class DashboardTest {
     monitor.pulse = monitor.pulse.toBuilder().setHearsLeader(true).build();
     assertThat(tab.closed.get()).startsWith("1012 ");
     assertThat(greet(session).closed.get()).startsWith("4426 ");
+    // A leader that has only just been elected may fail the trade.
+    isLeaderAway = true;
+    assertThat(withKey("POST", session).status()).isEqualTo(503);
+    isLeaderAway = false;
     var stored = session(withKey("POST", session));
     assertThat(greet(stored).next().get("Leaderless").getAsBoolean()).isFalse();
     for (var other : List.of(session, ended, stored)) {

@@ -11,11 +11,14 @@ import dev.skein.proto.v1.TokenKind;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.IdSource;
 import dev.skein.state.Tokens;
+import io.grpc.StatusException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// The links and sessions that a manager without a leader gives to admins who need no token, such
@@ -30,6 +33,7 @@ public final class LeaderlessLogins {
   private final InstantSource clock;
   private final SecureRandom random = new SecureRandom();
   private final Map<String, Token> tokens = new HashMap<>();
+  private final Set<String> trading = ConcurrentHashMap.newKeySet();
 
   public LeaderlessLogins(DaemonMonitor monitor, InstantSource clock) {
     this.monitor = monitor;
@@ -71,6 +75,36 @@ public final class LeaderlessLogins {
     return credential.fits(token) && !Tokens.isExpired(token, clock.instant())
         ? Principal.newBuilder().setUser(token.getUser()).setRole(UserRole.USER_ROLE_ADMIN).build()
         : null;
+  }
+
+  /// Makes a session for the holder of a link or session.
+  interface Trade {
+    CreatedToken make(Principal holder) throws StatusException, InterruptedException;
+  }
+
+  /// Uses a link or session up for a new session. If the trade fails, as it may under a leader that
+  /// has only just been elected, the holder can try again.
+  ///
+  /// @return null if the text is none of these links or sessions
+  @Nullable CreatedToken trade(String text, TokenKind kind, Trade trade)
+      throws StatusException, InterruptedException {
+    var holder = holder(text, kind);
+    if (holder == null) {
+      return null;
+    }
+    if (!trading.add(text)) {
+      throw ApiException.unavailable("another tab is logging in with this link or session");
+    }
+    try {
+      if (holder(text, kind) == null) {
+        return null;
+      }
+      var session = trade.make(holder);
+      var _ = take(text, kind);
+      return session;
+    } finally {
+      trading.remove(text);
+    }
   }
 
   /// Like [#holder], and uses the link or session up.

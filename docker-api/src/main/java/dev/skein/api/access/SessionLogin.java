@@ -30,9 +30,10 @@ public record SessionLogin(
   /// Trades a link's code or an API token for a session. Refuses as [Authenticator] does.
   public CreatedToken begin(String code, String address)
       throws StatusException, InterruptedException {
-    var admin = leaderless.take(code, TokenKind.TOKEN_KIND_LINK);
-    if (admin != null) {
-      return beginFor(admin, address);
+    var traded =
+        leaderless.trade(code, TokenKind.TOKEN_KIND_LINK, admin -> beginFor(admin, address));
+    if (traded != null) {
+      return traded;
     }
     var kinds = List.of(TokenKind.TOKEN_KIND_LINK, TokenKind.TOKEN_KIND_API);
     var principal = logins.authenticate(code, kinds, address);
@@ -49,11 +50,12 @@ public record SessionLogin(
     if (leaderless.isLeaderless()) {
       throw ApiException.unavailable("this manager hears no leader");
     }
-    var admin = leaderless.take(text, TokenKind.TOKEN_KIND_SESSION);
-    if (admin == null) {
+    var traded =
+        leaderless.trade(text, TokenKind.TOKEN_KIND_SESSION, admin -> beginFor(admin, address));
+    if (traded == null) {
       throw ApiException.unauthorized("the session has ended");
     }
-    return beginFor(admin, address);
+    return traded;
   }
 
   private CreatedToken beginFor(Principal admin, String address)

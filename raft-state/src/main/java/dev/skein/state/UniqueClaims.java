@@ -10,6 +10,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -22,6 +23,9 @@ import org.jspecify.annotations.Nullable;
 /// An object's claims follow from its fields, so nothing can leak. The state indexes them (see
 /// [ClusterState#claims]) and refuses a change that claims something twice.
 public final class UniqueClaims {
+  /// The prefix of the claims of unfinished standbys, which keep no other job from their volumes.
+  public static final String STANDBYS = "standby=";
+
   private UniqueClaims() {}
 
   /// The claim to an address, or to a container's id, in a network. With an empty `what`, the
@@ -120,6 +124,10 @@ public final class UniqueClaims {
   /// place.
   private static List<String> ofJob(VolumeJob job) {
     var isDone = job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
+    if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_STANDBY) {
+      var place = STANDBYS + job.getSourceNodeId() + " " + job.getTargetNodeId() + " ";
+      return isDone ? List.of() : job.getVolumesList().stream().map(place::concat).toList();
+    }
     if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
         || (isDone
             && job.getTargetDoneValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE)) {

@@ -184,6 +184,7 @@ public final class VolumeJobs {
               case VOLUME_JOB_TYPE_MIGRATION ->
                   "migration of " + ServiceStates.replicaName(state, job.getTaskId());
               case VOLUME_JOB_TYPE_BACKUP -> "backup of volume " + volumes;
+              case VOLUME_JOB_TYPE_STANDBY -> "standby of volume " + volumes;
               case VOLUME_JOB_TYPE_RESTORE -> "restore of volume " + volumes;
               case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED ->
                   "move of volume " + volumes;

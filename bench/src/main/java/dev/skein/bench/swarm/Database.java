@@ -20,7 +20,7 @@ final class Database {
   static final String VOLUME = "db";
 
   /// The size of pgbench's tables and indexes for each unit of its scale.
-  private static final int MEGABYTES_PER_SCALE = 15;
+  static final int MEGABYTES_PER_SCALE = 15;
 
   private static final Duration WARM_UP = Duration.ofSeconds(5);
 

@@ -49,17 +49,35 @@ final class SwarmUnderTest implements AutoCloseable {
 
   /// Starts the nodes, and pulls the image on each.
   void start(int managers, int workers) throws IOException {
-    cluster.up(
-        managers, workers, true, JsonParser.parseString(SPEC).getAsJsonObject(), this::prepare);
+    start(managers, workers, SPEC, "");
+  }
+
+  /// Works like the other method, with the cluster's settings as JSON.
+  ///
+  /// @param fileSystem the type of a large disk for each node; empty for the host's own disk
+  void start(int managers, int workers, String spec, String fileSystem) throws IOException {
+    var settings = JsonParser.parseString(spec).getAsJsonObject();
+    cluster.up(managers, workers, true, settings, node -> prepare(node, fileSystem));
     for (var node : nodes()) {
       pull(node, sandbox.image());
     }
   }
 
-  private Map<String, String> prepare(DevNode node) throws IOException {
-    // The host's own disk takes the place of the node's small, slow disk.
+  private Map<String, String> prepare(DevNode node, String fileSystem) throws IOException {
+    // Another disk takes the place of the node's small, slow disk.
     NodeIsolation.unmount(node);
-    Programs.output("mount", "--bind", node.data().toString(), node.data().toString());
+    var data = node.data().toString();
+    if (fileSystem.isEmpty()) {
+      Programs.output("mount", "--bind", data, data);
+    } else {
+      var image = node.data().resolveSibling("large.img").toString();
+      Programs.output("truncate", "-s", "16G", image);
+      Programs.output("mkfs." + fileSystem, "-q", image);
+      // Direct I/O keeps the host from caching each page a second time.
+      var device = Programs.output("losetup", "--find", "--show", "--direct-io=on", image);
+      Programs.output("mount", device, data);
+      Programs.output("losetup", "--detach", device);
+    }
     var variables = sandbox.add(node.name(), node.inside());
     if (isDocker()) {
       // Docker starts a containerd by itself.

@@ -29,6 +29,7 @@ import static dev.skein.cli.option.SpecPart.RESTART;
 import static dev.skein.cli.option.SpecPart.ROLLBACK;
 import static dev.skein.cli.option.SpecPart.SCHEDULE;
 import static dev.skein.cli.option.SpecPart.SERVICE;
+import static dev.skein.cli.option.SpecPart.STANDBY;
 import static dev.skein.cli.option.SpecPart.UPDATE;
 import static dev.skein.cli.option.SpecPart.VM;
 
@@ -454,6 +455,32 @@ public final class ServiceOptions {
           row(BACKUP, "KeepWeekly", SNAPSHOTS, "x-skein.backup.keep.weekly", NONE),
           row(BACKUP, "KeepMonthly", SNAPSHOTS, "x-skein.backup.keep.monthly", NONE));
 
+  /// `StandbyFlags` has the flag that turns the standby on and off.
+  public static final OptionGroup STANDBY_OPTIONS =
+      new OptionGroup(
+          row(STANDBY, "Every", DURATION, "x-skein.standby.every", "Every")
+              .flag("standby-every", "How often the standby is renewed; at least 1s")
+              .byDefault("1m"),
+          row(STANDBY, "FreezeLimit", DURATION, "x-skein.standby.freeze_limit", "Freeze Limit")
+              .flag("standby-freeze-limit", "How long a renewal may freeze the tasks")
+              .byDefault("5s"),
+          row(STANDBY, "Failover", SWITCH, "x-skein.standby.failover", "Failover")
+              .flag(
+                  "standby-failover",
+                  "Start the replica on its standby without asking when its node is down")
+              .shownIfAbsent("false"),
+          row(
+                  STANDBY,
+                  "FailoverAfter",
+                  DURATION,
+                  "x-skein.standby.failover_after",
+                  "Failover After")
+              .flag("standby-failover-after", "How long the node must be down before that")
+              .byDefault("3s"),
+          row(STANDBY, "MaxAge", DURATION, "x-skein.standby.max_age", "Max Age")
+              .flag("standby-max-age", "An older standby fails over only by hand")
+              .byDefault("two intervals and 5m"));
+
   public static final OptionGroup VM_OPTIONS =
       new OptionGroup(
           row(VM, "CPUs", VmOptionTypes.PROCESSORS, "x-skein.vm.cpus", "CPUs")
@@ -554,6 +581,7 @@ public final class ServiceOptions {
           ROLLBACK_OPTIONS,
           SCHEDULE_OPTIONS,
           BACKUP_OPTIONS,
+          STANDBY_OPTIONS,
           VM_OPTIONS);
 
   private ServiceOptions() {}

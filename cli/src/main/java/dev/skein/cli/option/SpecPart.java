@@ -11,6 +11,7 @@ public enum SpecPart {
   ENDPOINT("EndpointSpec."),
   ROLLBACK("RollbackConfig."),
   SCHEDULE("Schedule."),
+  STANDBY("Standby."),
   UPDATE("UpdateConfig."),
   CONTAINER("TaskTemplate.ContainerSpec."),
   DNS("TaskTemplate.ContainerSpec.DNSConfig."),

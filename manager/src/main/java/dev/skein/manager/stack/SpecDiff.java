@@ -14,6 +14,7 @@ import dev.skein.model.Routes;
 import dev.skein.model.ServiceCounts;
 import dev.skein.model.Sha256;
 import dev.skein.model.SpecDefaults;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ConfigReference;
 import dev.skein.proto.v1.DeviceMapping;
@@ -164,6 +165,9 @@ final class SpecDiff {
     var spec = SpecDefaults.inserted(ServiceCounts.filled(given)).toBuilder();
     spec.clearShippedFrom().clearRoutes().getEndpointSpecBuilder().clearRoutePorts();
     given.getRoutesList().stream().filter(route -> !route.getFromLabel()).forEach(spec::addRoutes);
+    if (given.hasStandby()) {
+      spec.setStandby(StandbySettings.withDefaults(given.getStandby()));
+    }
     return spec.build();
   }
 

@@ -97,6 +97,7 @@ final class ServiceInspectCommand {
     }
     ScheduleFlags.show(service, sheet);
     VolumeBackupFlags.show(Json.object(service, "Spec"), sheet);
+    StandbyFlags.show(Json.object(service, "Spec"), sheet);
   }
 
   private static String endpointMode(JsonObject service) {

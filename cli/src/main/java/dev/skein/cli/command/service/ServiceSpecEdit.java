@@ -35,6 +35,7 @@ final class ServiceSpecEdit {
     VmFlags.apply(spec, arguments);
     ScheduleFlags.apply(spec, arguments);
     VolumeBackupFlags.apply(spec, arguments);
+    StandbyFlags.apply(spec, arguments);
     ServiceOptions.RESERVATION_OPTIONS.edit(spec, arguments);
     NetworkFlags.apply(spec, arguments);
     RouteFlags.apply(spec, arguments);

@@ -42,13 +42,20 @@ public final class VolumeCommands {
         new Entry("prune", "Remove unused volumes", VolumeCommands::prune),
         new Entry(
             "move", "Move a volume and its replicas to another node", VolumeMoveCommands::move),
+        new Entry(
+            "failover",
+            "Start a lost node's replica on its standby",
+            VolumeFailoverCommand::command),
         new Entry("backup", "Back up a volume", VolumeBackupCommands::backup),
         new Entry("forget", "Remove a backup of a volume", VolumeBackupCommands::forget),
         new Entry("snapshots", "List the backups of volumes", VolumeBackupCommands::snapshots),
         new Entry(
             "restore", "Restore a volume, or all of a lost node", VolumeBackupCommands::restore),
         new Entry("repository", "Manage the places for backups", RepositoryCommands::group),
-        new Entry("jobs", "List or follow moves, backups and restores", VolumeMoveCommands::jobs),
+        new Entry(
+            "jobs",
+            "List or follow moves, backups, restores and standbys",
+            VolumeMoveCommands::jobs),
         new Entry(
             "cancel", "Undo an unfinished move, backup or restore", VolumeMoveCommands::cancel),
         new Entry("recover", "Make a volume of an old copy", VolumeMoveCommands::recover),

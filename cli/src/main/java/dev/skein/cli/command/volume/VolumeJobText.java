@@ -1,6 +1,8 @@
 package dev.skein.cli.command.volume;
 
 import dev.skein.cli.format.HumanUnits;
+import dev.skein.model.StandbySettings;
+import dev.skein.model.StandbyText;
 import dev.skein.model.Times;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.RetiredVolume;
@@ -39,7 +41,11 @@ public final class VolumeJobText {
 
   /// Returns a job's title, such as `move of data`.
   static String title(VolumeJobStatus status) {
-    return HumanUnits.word(status.getJob().getType()) + " of " + volumes(status);
+    return type(status.getJob()) + " of " + volumes(status);
+  }
+
+  static String type(VolumeJob job) {
+    return StandbySettings.isFailover(job) ? "failover" : HumanUnits.word(job.getType());
   }
 
   /// Describes the job's present work or wait.
@@ -85,6 +91,13 @@ public final class VolumeJobText {
     }
     if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE) {
       return List.of("Moved %s.".formatted(move(status)));
+    }
+    if (StandbySettings.isFailover(job)) {
+      return List.of(
+          "Failed over %s from %s to %s."
+              .formatted(volumes(status), status.getSource(), status.getTarget()),
+          "The replica lacks %s.".formatted(StandbyText.loss(job, status.getSource())),
+          HumanUnits.capital(StandbyText.rescue(job, status.getSource())));
     }
     return job.getSnapshotsList().stream().map(each -> result(status, each, now)).toList();
   }

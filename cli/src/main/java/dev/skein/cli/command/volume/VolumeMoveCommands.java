@@ -116,7 +116,7 @@ public final class VolumeMoveCommands {
     var listing =
         new Listing<VolumeJobStatus>("ID")
             .column("ID", each -> HumanUnits.id(each.getJob().getId(), full))
-            .column("Type", each -> HumanUnits.word(each.getJob().getType()))
+            .column("Type", each -> VolumeJobText.type(each.getJob()))
             .column("Volumes", each -> VolumeJobText.volumes(each).replace(", ", ","))
             .column("From", VolumeJobStatus::getSource)
             .column("To", VolumeJobStatus::getTarget)

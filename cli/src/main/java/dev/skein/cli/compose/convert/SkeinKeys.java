@@ -15,6 +15,7 @@ import dev.skein.proto.v1.ProxyProtocol;
 import dev.skein.proto.v1.Schedule;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SessionAffinity;
+import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.TrafficPolicy;
 import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.proto.v1.VolumeBackupConfig;
@@ -62,6 +63,14 @@ final class SkeinKeys {
       spec.setVolumeBackup(VolumeBackupConfig.getDefaultInstance());
       OptionKeys.mapStrictly(service, KEY + ".backup", spec);
       OptionKeys.mapStrictly(service, KEY + ".backup.keep", spec);
+    }
+    if (given.get("standby").value() instanceof ComposeValue.Scalar) {
+      if (given.get("standby").isTrue()) {
+        spec.setStandby(StandbyConfig.getDefaultInstance());
+      }
+    } else if (given.has("standby")) {
+      spec.setStandby(StandbyConfig.getDefaultInstance());
+      OptionKeys.mapStrictly(service, KEY + ".standby", spec);
     }
     if (given.get("schedule").value() instanceof ComposeValue.Scalar expression) {
       spec.getScheduleBuilder().setExpression(expression.text());

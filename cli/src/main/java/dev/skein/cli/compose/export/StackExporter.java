@@ -49,7 +49,7 @@ public final class StackExporter {
           """
           runtime vm system keep_disk health_http health_tcp ports aliases autoscale backup budget
           canary placement_strategy progress_deadline restart_backoff rollback_progress_deadline
-          schedule volume_roaming * routes
+          schedule standby volume_roaming * routes
           """);
 
   private final String stack;
@@ -175,6 +175,9 @@ public final class StackExporter {
     service.put("image", own.json().has("runtime") ? "" : image);
     if (task.has("VM")) {
       own.set("vm", VmFields.addDisks(own.remove("vm"), task, declared));
+    }
+    if (spec.has("Standby") && !own.json().has("standby")) {
+      own.put("standby", true);
     }
     for (var mount : container.each("Mounts")) {
       if (mount.peek("Target").equals(Vms.KEPT_TARGET)) {

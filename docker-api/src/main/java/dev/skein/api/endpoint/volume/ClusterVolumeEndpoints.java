@@ -15,6 +15,7 @@ import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.ClusterVolumesGrpc;
 import dev.skein.proto.v1.ClusterVolumesGrpc.ClusterVolumesBlockingV2Stub;
 import dev.skein.proto.v1.DiscardVolumeRequest;
+import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.RecoverVolumeRequest;
@@ -38,6 +39,9 @@ public record ClusterVolumeEndpoints(ControlClient control) {
         operation("POST /skein/v1/volumes/{name}/move", "volume.move", ADMIN)
             .takes(MoveVolumeRequest.class)
             .answers(VolumeJobList.class, this::move),
+        operation("POST /skein/v1/volumes/{name}/failover", "volume.failover", ADMIN)
+            .takes(FailoverVolumeRequest.class)
+            .answers(VolumeJobList.class, this::failover),
         operation("POST /skein/v1/tasks/{id}/migrate", "task.migrate", ADMIN)
             .takes(MigrateTaskRequest.class)
             .answers(VolumeJobList.class, this::migrate),
@@ -71,6 +75,10 @@ public record ClusterVolumeEndpoints(ControlClient control) {
   private VolumeJobList move(ApiRequest<MoveVolumeRequest> request) throws StatusException {
     var asked = request.body().toBuilder().setName(request.parameter("name")).build();
     return patientLeader().move(asked);
+  }
+
+  private VolumeJobList failover(ApiRequest<FailoverVolumeRequest> request) throws StatusException {
+    return leader().failover(request.body().toBuilder().setName(request.parameter("name")).build());
   }
 
   private VolumeJobList migrate(ApiRequest<MigrateTaskRequest> request) throws StatusException {

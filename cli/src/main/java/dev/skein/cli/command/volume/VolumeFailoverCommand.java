@@ -1,0 +1,66 @@
+package dev.skein.cli.command.volume;
+
+import static dev.skein.cli.command.volume.VolumeBackupCommands.ofNewDaemon;
+import static dev.skein.cli.command.volume.VolumeBackupCommands.post;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
+import dev.skein.model.StandbyText;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.FailoverVolumeRequest;
+import java.io.IOException;
+import java.util.List;
+
+/// `skein volume failover`
+final class VolumeFailoverCommand {
+  private VolumeFailoverCommand() {}
+
+  static Leaf command() {
+    return Leaf.of(
+            "[OPTIONS] VOLUME",
+            "Start the replica of a lost node on the node of its standby, with all its volumes. The"
+                + " writes after the standby's instant stay behind on the lost node.")
+        .flags(
+            Flag.string("from", "node", "The lost node, if several have a volume of that name"),
+            Flag.bool("dry-run", "Only show the standby's age, and what would be lost"),
+            Confirmation.FORCE)
+        .flags(VolumeJobProgress.FLAGS)
+        .naming(VolumeMoveCommands.VOLUMES)
+        .examples("skein volume failover data --dry-run", "skein volume failover data")
+        .calls(ofNewDaemon(VolumeFailoverCommand::run));
+  }
+
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    arguments.refuseEmpty("from");
+    var target = RequestTarget.of("/skein/v1/volumes", arguments.name(0)).path("/failover");
+    var request = FailoverVolumeRequest.newBuilder().setFrom(arguments.text("from", ""));
+    var planned = post(client, target, request.setDryRun(true).build());
+    var plan = planned.getJobs(0);
+    if (!arguments.is("detach") || arguments.is("dry-run")) {
+      context.printOneLine(
+          "The standby of %s on %s is %s old."
+              .formatted(
+                  VolumeJobText.volumes(plan),
+                  plan.getTarget(),
+                  StandbyText.time(Times.duration(plan.getRoundAge()))));
+      context.out().flush();
+    }
+    var loss = "a failover loses " + StandbyText.loss(plan.getJob(), plan.getSource());
+    if (arguments.is("dry-run")) {
+      context.warn(loss);
+      planned.getWarningsList().forEach(context::warn);
+      return ExitCode.SUCCESS;
+    }
+    Confirmation.warnFirst(context, arguments, List.of(loss));
+    // While the user has thought about it, the volume may have got another owner.
+    request.setDryRun(false).setFrom(plan.getJob().getSourceNodeId());
+    return VolumeJobProgress.follow(context, arguments, post(client, target, request.build()));
+  }
+}

@@ -255,7 +255,13 @@ public final class AgentCore {
       // The agent keeps them apart from what the core saves.
       case FILES -> {}
       // The agent's owner answers.
-      case REPORT_REQUEST, REBOOT, TUNNEL, HOLDINGS_CHANGED, VOLUME_ORDERS, VOLUME_QUESTION -> {}
+      case REPORT_REQUEST,
+          REBOOT,
+          TUNNEL,
+          FLOATING,
+          HOLDINGS_CHANGED,
+          VOLUME_ORDERS,
+          VOLUME_QUESTION -> {}
       // The agent itself passes networks on.
       // Heartbeats carry no data, and message types of newer managers are ignored.
       case NETWORKS, HEARTBEAT, MESSAGE_NOT_SET -> {}

@@ -1,5 +1,6 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.model.StandbySettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -26,7 +27,7 @@ public enum JobStep {
   INSPECT,
   BACK_UP,
   /// Makes the staging directory, which keeps others from creating the volumes. Fails if a name is
-  /// taken, unless the job replaces that volume.
+  /// taken, unless the job replaces that volume. A job with a standby accepts an unused volume.
   RESERVE,
   /// Copies from the source, unless the staging directory is complete.
   PULL,
@@ -38,6 +39,8 @@ public enum JobStep {
   /// Retires the volumes that this job has sealed.
   RETIRE,
   /// Makes volumes of the staged copies. Retires one that is in the way, if this job has sealed it.
+  /// A job with a standby first stages the standby's copy, and retires any unused volume in the
+  /// way.
   PLACE,
   /// Lifts this job's seals.
   UNSEAL,
@@ -64,13 +67,41 @@ public enum JobStep {
   /// Waits until the agent has the task, and gives it the volumes.
   MOVE_IN,
   /// The source continues the guest, and the target removes its VM.
-  UNDO;
+  UNDO,
+  /// See [StandbyLeases#hold].
+  LEASE,
+  /// See [StandbyLeases#promise].
+  PROMISE,
+  /// Writes the standby's committed round into its copy, and tells which round the copy has.
+  APPLY,
+  /// Waits until the next round is due. The state machine takes this step by itself.
+  AWAIT_ROUND,
+  /// Downloads a round, and leaves the standby's copy as it is.
+  FETCH,
+  /// Makes the fetched round the standby's instant.
+  COMMIT,
+  /// See [StandbyLeases#forget].
+  FORGET,
+  /// Makes an old copy of a complete standby, and deletes the standby's directory.
+  SHELVE,
+  /// See [StandbyLeases#refuse].
+  REFUSE,
+  /// Waits until the owner's lease has run out after [#REFUSE]. The state machine takes this step
+  /// by itself.
+  AWAIT_LEASE,
+  /// See [StandbyLeases#resume].
+  RESUME,
+  /// See [StandbyLeases#depose].
+  DEPOSE;
 
   private static final Set<JobStep> ON_SHELF =
       EnumSet.of(CHECK, SEAL, RESERVE, SYNC, MARK, RETIRE, PLACE, UNSEAL, DISCARD);
 
   /// Returns a node's steps in the job's present phase, in their order.
   public static List<JobStep> of(VolumeJob job, String nodeId) {
+    if (StandbySettings.isStandby(job)) {
+      return StandbySteps.ofStandby(job, nodeId);
+    }
     var steps = new ArrayList<JobStep>();
     if (migrates(job)) {
       steps.addAll(job.getSourceNodeId().equals(nodeId) ? ofDeparture(job) : List.of());
@@ -83,7 +114,7 @@ public enum JobStep {
           job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP ? ofBackup(job) : ofSource(job));
     }
     if (job.getTargetNodeId().equals(nodeId)) {
-      steps.addAll(ofTarget(job));
+      steps.addAll(job.getStandbyId().isEmpty() ? ofTarget(job) : StandbySteps.ofTaker(job));
     }
     return steps;
   }
@@ -127,7 +158,7 @@ public enum JobStep {
     };
   }
 
-  private static boolean hasPlaced(VolumeJob job) {
+  static boolean hasPlaced(VolumeJob job) {
     return job.getTargetDoneValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE;
   }
 
@@ -155,6 +186,8 @@ public enum JobStep {
       case VOLUME_JOB_PHASE_SWITCHING, VOLUME_JOB_PHASE_DONE -> {
         if (job.getSourceNodeId().equals(job.getTargetNodeId())) {
           yield List.of();
+        } else if (StandbySettings.isFailover(job)) {
+          yield List.of(DEPOSE, SEAL, RETIRE);
         }
         yield job.getSourceLost() ? List.of(SEAL, RETIRE) : List.of(RETIRE);
       }

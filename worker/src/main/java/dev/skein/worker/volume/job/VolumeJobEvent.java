@@ -1,10 +1,12 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// An input of [VolumeJobStateMachine].
 public sealed interface VolumeJobEvent {
@@ -16,6 +18,9 @@ public sealed interface VolumeJobEvent {
 
   /// [VolumeJobScheduler] tells a queued job whether the node's other jobs let it go on.
   record Scheduled(boolean admitted) implements VolumeJobEvent {}
+
+  /// [VolumeJobScheduler] tells a standby that a move or a failover needs its copy.
+  record Displaced() implements VolumeJobEvent {}
 
   /// The delay of a [VolumeJobEffect.SetTimer] has passed.
   record TimerFired(long timer) implements VolumeJobEvent {}
@@ -33,6 +38,11 @@ public sealed interface VolumeJobEvent {
 
   /// The success of [JobStep#CHECK], [JobStep#SEAL] and [JobStep#INSPECT].
   record Inspected(List<VolumeUse> volumes) implements StepEnded {}
+
+  /// The success of [JobStep#APPLY].
+  ///
+  /// @param round null if the standby has no complete round
+  record Applied(@Nullable StandbyRound round) implements StepEnded {}
 
   /// The success of any other step, with its contribution to the phase's report.
   record Succeeded(VolumeReport result) implements StepEnded {}

@@ -1,7 +1,9 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrders;
 import dev.skein.worker.volume.job.VolumeJobState.Stage;
 import java.time.Duration;
@@ -15,12 +17,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /// Passes a node's orders to a [VolumeJobStateMachine] for each job, and decides which job waits
 /// for another. It has no thread, clock or I/O, so it runs in the simulator as on a node. Not
 /// thread-safe.
 public final class VolumeJobScheduler {
-  /// How many moves copy to a node at once, and how many backups and restores it runs.
+  /// How many transfers of each [VolumeJobState.Slot] a node runs at once.
   static final int SLOTS = 2;
 
   private final VolumeJobState unordered;
@@ -55,7 +58,7 @@ public final class VolumeJobScheduler {
     for (var order : orders.getOrdersList()) {
       var job = order.getJob();
       named.add(job.getId());
-      if (!JobStep.isDecided(job)) {
+      if (!JobStep.isDecided(job) && !StandbySettings.isStandby(job)) {
         job.getVolumesList().forEach(name -> undecided.put(name, job.getId()));
       }
     }
@@ -68,7 +71,7 @@ public final class VolumeJobScheduler {
 
   /// Takes the answer to an effect.
   public List<VolumeJobEffect> on(String jobId, VolumeJobEvent event, Instant now) {
-    if (isOrdered(jobId)) {
+    if (jobs.containsKey(jobId)) {
       apply(jobId, event, now);
     }
     return schedule(now);
@@ -85,9 +88,9 @@ public final class VolumeJobScheduler {
     return closed && jobs.isEmpty();
   }
 
-  /// Returns whether a job has an order, or still works.
+  /// Returns whether a job has an order or still works, or is the standby of such a job.
   boolean isOrdered(String jobId) {
-    return jobs.containsKey(jobId);
+    return jobs.containsKey(jobId) || takersOf(jobId).findAny().isPresent();
   }
 
   /// Returns whether it is certain that the job has no order and does not work.
@@ -122,6 +125,11 @@ public final class VolumeJobScheduler {
 
   /// Admits the queued jobs that can go on, and returns the effects since the last call.
   private List<VolumeJobEffect> schedule(Instant now) {
+    for (var state : List.copyOf(jobs.values())) {
+      if (state.isTarget() && isTaken(state.job)) {
+        apply(state.job.getId(), new VolumeJobEvent.Displaced(), now);
+      }
+    }
     // A job that has no steps is done at once, which may free a job before it in the queue.
     var next = queue.stream().filter(this::mayGoOn).findFirst();
     if (next.isPresent()) {
@@ -136,18 +144,37 @@ public final class VolumeJobScheduler {
 
   private boolean mayGoOn(String jobId) {
     var state = jobs.getOrDefault(jobId, unordered);
-    return state.stage == Stage.AWAITING_SLOT
-        ? hasFreeSlot(state.steps.getFirst())
-        : !hasEarlierWork(state.job);
+    if (state.stage == Stage.AWAITING_SLOT) {
+      return jobs.values().stream().filter(other -> other.slot == state.neededSlot()).count()
+          < SLOTS;
+    }
+    return !hasEarlierWork(state.job) && !(state.isTarget() && awaitsStandby(state.job));
   }
 
-  /// Pulls have their own slots; backups and restores share theirs.
-  private boolean hasFreeSlot(JobStep transfer) {
-    return jobs.values().stream()
-            .filter(other -> other.slot != null)
-            .filter(other -> (other.slot == JobStep.PULL) == (transfer == JobStep.PULL))
-            .count()
-        < SLOTS;
+  /// Returns the moves and failovers that use the standby with this id.
+  private Stream<VolumeJobState> takersOf(String standbyId) {
+    return jobs.values().stream().filter(other -> other.job.getStandbyId().equals(standbyId));
+  }
+
+  /// Returns whether the job is a standby whose copy another job uses, or may still use.
+  private boolean isTaken(VolumeJob job) {
+    return takersOf(job.getId()).anyMatch(taker -> taker.working || !hasFailed(taker.job));
+  }
+
+  /// Returns whether another job keeps this job from its standby's copy. A failed failover does so
+  /// until the state shows it as undone: a restart would repeat its [JobStep#RESUME], and lift the
+  /// next failover's refusal.
+  private boolean awaitsStandby(VolumeJob job) {
+    if (job.getStandbyId().isEmpty()) {
+      return isTaken(job);
+    }
+    var standby = jobs.getOrDefault(job.getStandbyId(), unordered);
+    return standby.stage == Stage.SUPERSEDING
+        || (!hasFailed(job) && takersOf(job.getStandbyId()).anyMatch(it -> hasFailed(it.job)));
+  }
+
+  private static boolean hasFailed(VolumeJob job) {
+    return job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED;
   }
 
   /// Returns whether an earlier job has yet to unseal, place, retire or delete one of the volumes.
@@ -155,7 +182,7 @@ public final class VolumeJobScheduler {
     return jobs.values().stream()
         .filter(other -> other.working)
         .map(other -> other.order.getJob())
-        .filter(JobStep::isDecided)
+        .filter(other -> JobStep.isDecided(other) && !StandbySettings.isStandby(other))
         .filter(
             other ->
                 !JobStep.isDecided(job)

@@ -1,6 +1,8 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.model.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeReport;
 import java.time.Duration;
@@ -20,14 +22,25 @@ final class VolumeJobState implements Cloneable {
     AWAITING_CONTAINERS,
     /// The source has told no port yet, or a pull has failed.
     AWAITING_SOURCE,
-    /// A step has failed, and the job is decided.
+    /// A step has failed, and the job is decided or is a standby.
     AWAITING_RETRY,
+    /// The present step is [JobStep#AWAIT_ROUND] or [JobStep#AWAIT_LEASE].
+    AWAITING_TIME,
     /// The result is repeated until the orders show it.
     REPORTING,
     /// Nothing is left to do before the next phase.
     IDLE,
     /// The job is dismissed, and nothing of it runs.
     ENDED
+  }
+
+  /// The kinds of transfers that have slots of their own.
+  enum Slot {
+    MOVE,
+    REPOSITORY,
+    /// A standby's first round can take hours, and must not hold up the rounds of other standbys.
+    FIRST_ROUND,
+    ROUND
   }
 
   /// The tries of one pull.
@@ -61,8 +74,15 @@ final class VolumeJobState implements Cloneable {
 
   int triedPort;
 
-  /// The transfer for which the job holds one of the node's slots.
-  @Nullable JobStep slot;
+  /// The kind of the slot that the job holds.
+  @Nullable Slot slot;
+
+  RoundHistory rounds = RoundHistory.NONE;
+
+  /// When the latest [JobStep#FETCH] began, and when the latest [JobStep#REFUSE] ended.
+  Instant fetchedAt = Instant.EPOCH;
+
+  Instant refusedAt = Instant.EPOCH;
 
   /// The port at which the job serves; null if it does not serve.
   @Nullable Integer port;
@@ -87,6 +107,18 @@ final class VolumeJobState implements Cloneable {
   VolumeJobState(String nodeId, Duration patience) {
     this.nodeId = nodeId;
     this.patience = patience;
+  }
+
+  boolean isTarget() {
+    return job.getTargetNodeId().equals(nodeId);
+  }
+
+  /// Returns the kind of slot that the present step needs.
+  Slot neededSlot() {
+    if (StandbySettings.isStandby(job)) {
+      return rounds.round() == null ? Slot.FIRST_ROUND : Slot.ROUND;
+    }
+    return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE ? Slot.MOVE : Slot.REPOSITORY;
   }
 
   @Override

@@ -1,5 +1,8 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.model.StandbySettings;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
@@ -17,13 +20,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Takes a node's [JobStep]s for one volume job and reports them: turns `(state, event, now)` into
 /// the next state and its effects. Pure.
 ///
 /// One step runs at a time. An order for another phase interrupts the running step, and the new
 /// phase begins when that step has ended. A failure ends a job that is not decided; a decided job
-/// repeats the steps of its phase until they succeed.
+/// repeats the steps of its phase until they succeed. A standby repeats its steps until it ends.
+/// `now` must come from a clock that does not jump.
 final class VolumeJobStateMachine {
   private static final Duration CONTAINER_POLL = Duration.ofMillis(10);
   private static final Duration REPORT_PERIOD = Duration.ofMillis(500);
@@ -49,6 +54,7 @@ final class VolumeJobStateMachine {
       case VolumeJobEvent.Ordered(var order) -> machine.ordered(order);
       case VolumeJobEvent.Dismissed() -> machine.dismissed();
       case VolumeJobEvent.Scheduled(var admitted) -> machine.scheduled(admitted);
+      case VolumeJobEvent.Displaced() -> machine.displaced();
       case VolumeJobEvent.TimerFired(var timer) -> machine.timerFired(timer);
       case VolumeJobEvent.Progressed(var phase, var progress) ->
           machine.progressed(phase, progress);
@@ -61,12 +67,17 @@ final class VolumeJobStateMachine {
 
   private void ordered(VolumeOrder order) {
     var job = order.getJob();
-    state.order = order;
+    var before = state.order;
+    // A standby's rounds go on while a new leader has yet to learn the port.
+    var keepsPort = StandbySteps.repeats(job) && order.getSourcePort() == 0;
+    state.order =
+        keepsPort ? order.toBuilder().setSourcePort(before.getSourcePort()).build() : order;
     if (state.dismissed
         || job.getPhase() != state.job.getPhase()
         || job.getUploading() != state.job.getUploading()
         || job.getSourceLost() != state.job.getSourceLost()) {
       state.job = job;
+      state.rounds = state.rounds.mended();
       state.dismissed = false;
       state.working = true;
       supersede(!JobStep.of(job, state.nodeId).contains(JobStep.SERVE));
@@ -74,10 +85,30 @@ final class VolumeJobStateMachine {
     }
     if (state.report != null) {
       // A new leader knows neither the port nor the progress.
-      effects.add(new VolumeJobEffect.SendReport(state.report));
+      send(state.report.toBuilder());
     }
-    if (state.stage != Stage.REPORTING) {
+    if (StandbySteps.repeats(job)) {
+      standbyOrdered(before);
+    } else if (state.stage != Stage.REPORTING) {
       endPause();
+    }
+  }
+
+  /// New settings and a new address take effect at once, but new settings let a round go on.
+  private void standbyOrdered(VolumeOrder before) {
+    var order = state.order;
+    var isChanged = !order.getJob().getStandby().equals(state.job.getStandby());
+    state.job = order.getJob();
+    if (order.getSourcePort() != before.getSourcePort()
+        || !order.getSourceAddr().equals(before.getSourceAddr())
+        || (isChanged && !(state.isTarget() && state.stage == Stage.RUNNING))) {
+      supersede(false);
+    }
+  }
+
+  private void displaced() {
+    if (state.stage != Stage.SUPERSEDING && state.stage != Stage.AWAITING_EARLIER_JOB) {
+      supersede(false);
     }
   }
 
@@ -119,7 +150,7 @@ final class VolumeJobStateMachine {
     } else if (state.stage == Stage.AWAITING_EARLIER_JOB) {
       say("waiting for an earlier job on these volumes");
     } else if (state.stage == Stage.AWAITING_SLOT && admitted) {
-      state.slot = state.steps.getFirst();
+      state.slot = state.neededSlot();
       transfer(state.patience);
     } else if (state.stage == Stage.AWAITING_SLOT) {
       say("waiting for other jobs on the node");
@@ -142,19 +173,21 @@ final class VolumeJobStateMachine {
     state.slot = null;
     state.awaitedVolume = -1;
     if (state.steps.isEmpty()) {
-      finish(state.result);
+      endSteps();
       return;
     }
     var step = state.steps.getFirst();
     switch (step) {
       case SERVE -> {
-        if (state.port == null) {
+        if (state.port == null || StandbySteps.repeats(state.job)) {
           start(step, Stage.RUNNING);
         } else {
           succeeded(VolumeReport.newBuilder().setPort(state.port).build());
         }
       }
-      case PULL, RESTORE, BACK_UP -> {
+      case PROMISE, AWAIT_ROUND -> awaitRound(step);
+      case AWAIT_LEASE -> awaitTime(state.refusedAt.plus(StandbySettings.TAKEOVER_WAIT));
+      case PULL, FETCH, RESTORE, BACK_UP -> {
         if (state.job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING) {
           enter(Stage.AWAITING_SLOT);
         } else {
@@ -170,6 +203,19 @@ final class VolumeJobStateMachine {
     }
   }
 
+  /// A standby is never done: its node begins the next round, and its owner tells the port.
+  private void endSteps() {
+    if (!StandbySteps.repeats(state.job)) {
+      finish(state.result);
+    } else if (state.isTarget()) {
+      proceed(StandbySteps.ROUND.stream());
+    } else {
+      state.rounds = state.rounds.mended();
+      send(state.result.toBuilder().clearDone());
+      enter(Stage.IDLE);
+    }
+  }
+
   private void transfer(Duration patience) {
     state.tries = new Tries(patience, RETRY_FIRST, "it does not serve the volumes");
     attempt();
@@ -179,7 +225,7 @@ final class VolumeJobStateMachine {
   private void attempt() {
     var step = state.steps.getFirst();
     state.triedPort = state.order.getSourcePort();
-    if (step == JobStep.PULL && state.triedPort == 0) {
+    if (pulls(step) && state.triedPort == 0) {
       awaitSource(state.tries.problem());
     } else if (step == JobStep.RECEIVE && state.triedPort == 0) {
       // The leader limits this wait.
@@ -189,7 +235,12 @@ final class VolumeJobStateMachine {
     }
   }
 
+  private boolean pulls(@Nullable JobStep step) {
+    return step == JobStep.PULL || (step == JobStep.FETCH && !StandbySteps.repeats(state.job));
+  }
+
   private void start(JobStep step, Stage stage) {
+    state.fetchedAt = step == JobStep.FETCH ? now : state.fetchedAt;
     var needsLatestJob = step == JobStep.SERVE || step == JobStep.RETIRE;
     var order = needsLatestJob ? state.order : state.order.toBuilder().setJob(state.job).build();
     state.started = step;
@@ -215,9 +266,14 @@ final class VolumeJobStateMachine {
                     .filter(
                         step -> !complete || (step != JobStep.PULL && step != JobStep.RESTORE)));
         case VolumeJobEvent.Inspected(var volumes) -> inspected(volumes);
+        case VolumeJobEvent.Applied(var round) -> applied(round);
+        // The last round of a move needs no freeze.
+        case VolumeJobEvent.Failed(AbandonedRoundException _)
+            when pulls(state.started)
+                && state.job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING ->
+            proceed(Stream.empty());
         case VolumeJobEvent.Failed(IOException cause)
-            when state.started == JobStep.PULL
-                && !(cause instanceof VolumeCopier.PermanentFailure) ->
+            when pulls(state.started) && !(cause instanceof VolumeCopier.PermanentFailure) ->
             awaitSource(String.valueOf(cause.getMessage()));
         case VolumeJobEvent.Failed(var cause) -> fail(cause);
         case VolumeJobEvent.Aborted() -> {
@@ -234,8 +290,29 @@ final class VolumeJobStateMachine {
 
   /// A backup that has made local copies lets the tasks have their volumes before the upload.
   private void succeeded(VolumeReport result) {
+    if (state.started == JobStep.REFUSE) {
+      state.refusedAt = now;
+    } else if (state.started == JobStep.COMMIT) {
+      state.rounds = state.rounds.committed(state.fetchedAt);
+      state.report = null;
+      state.loggedFailure = "";
+    }
     state.result = state.result.toBuilder().mergeFrom(result).build();
     proceed(result.getCopied() ? Stream.concat(Stream.of(JobStep.UNSEAL), rest()) : rest());
+  }
+
+  private void applied(@Nullable StandbyRound round) {
+    state.rounds = state.rounds.found(round);
+    if (StandbySteps.repeats(state.job)) {
+      send(VolumeReport.newBuilder());
+    } else if (state.steps.contains(JobStep.AWAIT_LEASE)) {
+      if (round == null) {
+        fail(new IOException("its standby has no complete copy"));
+        return;
+      }
+      say("waiting for the lease of node %s to run out".formatted(state.order.getSourceName()));
+    }
+    proceed(rest());
   }
 
   /// Fails for a one-off container, because nobody would stop it and the tasks would wait for it.
@@ -278,6 +355,13 @@ final class VolumeJobStateMachine {
     if (JobStep.isDecided(state.job)) {
       say("trying again: " + why);
       pause(Stage.AWAITING_RETRY, RETRY_MAX);
+    } else if (StandbySteps.repeats(state.job)) {
+      state.rounds = state.rounds.failed(why);
+      send(VolumeReport.newBuilder());
+      // If both nodes answered each order with their errors, the job would change for ever.
+      state.report = state.isTarget() ? state.report : null;
+      var isAbandoned = cause instanceof AbandonedRoundException;
+      pause(Stage.AWAITING_RETRY, isAbandoned ? every() : state.rounds.retryPause(every()));
     } else {
       finish(VolumeReport.newBuilder().setError(why).build());
     }
@@ -303,6 +387,34 @@ final class VolumeJobStateMachine {
     pause(Stage.AWAITING_SOURCE, hasNewPort ? Duration.ZERO : pause);
   }
 
+  /// Without the owner's port, waits for the order that brings it.
+  private void awaitRound(JobStep step) {
+    var hasPort = state.order.getSourcePort() != 0;
+    if (step == JobStep.PROMISE && hasPort) {
+      attempt();
+    } else if (step == JobStep.PROMISE) {
+      proceed(rest());
+    } else if (hasPort) {
+      awaitTime(state.rounds.nextRound(every()));
+    } else {
+      say("waiting for node " + state.order.getSourceName());
+      enter(Stage.IDLE);
+    }
+  }
+
+  private Duration every() {
+    return Times.duration(StandbySettings.withDefaults(state.job.getStandby()).getEvery());
+  }
+
+  /// Ends the present step at that time, and never earlier.
+  private void awaitTime(Instant end) {
+    if (now.isBefore(end)) {
+      pause(Stage.AWAITING_TIME, Duration.between(now, end));
+    } else {
+      proceed(rest());
+    }
+  }
+
   private void pause(Stage stage, Duration length) {
     enter(stage);
     effects.add(new VolumeJobEffect.SetTimer(state.job.getId(), state.timer, length));
@@ -326,6 +438,7 @@ final class VolumeJobStateMachine {
     switch (state.stage) {
       case AWAITING_CONTAINERS -> start(JobStep.INSPECT, Stage.RUNNING);
       case AWAITING_RETRY -> beginSteps();
+      case AWAITING_TIME -> proceed(state.steps.stream());
       case AWAITING_SOURCE -> {
         var tries = state.tries;
         var left = tries.patience().minus(Duration.between(state.stageSince, now));
@@ -387,6 +500,7 @@ final class VolumeJobStateMachine {
   }
 
   private void send(VolumeReport.Builder report) {
+    state.rounds.addTo(report, now);
     state.report = report.setJobId(state.job.getId()).setPhase(state.job.getPhase()).build();
     state.reportedAt = now;
     effects.add(new VolumeJobEffect.SendReport(state.report));

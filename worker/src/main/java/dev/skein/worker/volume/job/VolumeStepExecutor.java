@@ -59,6 +59,7 @@ final class VolumeStepExecutor {
       case CONTINUE -> migrator.continueGuest(job);
       case MOVE_IN -> result.setPause(Times.proto(migrator.moveIn(job)));
       case UNDO -> migrator.undo(job);
+      default -> throw new IOException("this build has no standbys");
     }
     return switch (step) {
       case CHECK, SEAL, INSPECT -> inspect(job);

@@ -8,6 +8,7 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
@@ -70,6 +71,10 @@ class VolumeJobStateMachineTest {
       AWAITING_RETRY       OTHER_PHASE AWAITING_EARLIER_JOB
       AWAITING_RETRY       DISMISSAL   ENDED
       AWAITING_RETRY       TIMER       RUNNING              PLACE
+      AWAITING_TIME        SAME_PHASE  AWAITING_TIME        progress 12000ms
+      AWAITING_TIME        OTHER_PHASE AWAITING_EARLIER_JOB
+      AWAITING_TIME        DISMISSAL   ENDED
+      AWAITING_TIME        TIMER       AWAITING_TIME        12000ms
       REPORTING            SAME_PHASE  REPORTING            done
       REPORTING            OTHER_PHASE SUPERSEDING          STOP_SERVING
       REPORTING            DISMISSAL   SUPERSEDING          STOP_SERVING
@@ -177,6 +182,12 @@ class VolumeJobStateMachineTest {
           on(order(OUT, VOLUME_JOB_PHASE_STOPPING), ADMITTED, used("task"), used("task"));
       case AWAITING_SOURCE -> on(copying, ADMITTED, RESERVED, ADMITTED, REFUSED);
       case AWAITING_RETRY -> on(order(IN, VOLUME_JOB_PHASE_SWITCHING), ADMITTED, REFUSED);
+      case AWAITING_TIME -> {
+        var failover =
+            IN.toBuilder().setType(VolumeJobType.VOLUME_JOB_TYPE_RESTORE).setStandbyId("s").build();
+        on(order(failover, VOLUME_JOB_PHASE_COPYING), ADMITTED, RESERVED, SUCCEEDED);
+        on(new VolumeJobEvent.Applied(StandbyRound.getDefaultInstance()));
+      }
       case REPORTING -> on(order(OUT, VOLUME_JOB_PHASE_COPYING), ADMITTED, used(), SERVING);
       case IDLE -> {
         on(order(placed, VOLUME_JOB_PHASE_DONE), ADMITTED);

@@ -1,0 +1,62 @@
+package dev.skein.worker.volume.job;
+
+import static dev.skein.worker.volume.job.JobStep.APPLY;
+import static dev.skein.worker.volume.job.JobStep.AWAIT_LEASE;
+import static dev.skein.worker.volume.job.JobStep.AWAIT_ROUND;
+import static dev.skein.worker.volume.job.JobStep.COMMIT;
+import static dev.skein.worker.volume.job.JobStep.DISCARD;
+import static dev.skein.worker.volume.job.JobStep.FETCH;
+import static dev.skein.worker.volume.job.JobStep.FORGET;
+import static dev.skein.worker.volume.job.JobStep.LEASE;
+import static dev.skein.worker.volume.job.JobStep.PLACE;
+import static dev.skein.worker.volume.job.JobStep.PROMISE;
+import static dev.skein.worker.volume.job.JobStep.REFUSE;
+import static dev.skein.worker.volume.job.JobStep.RESERVE;
+import static dev.skein.worker.volume.job.JobStep.RESUME;
+import static dev.skein.worker.volume.job.JobStep.SERVE;
+import static dev.skein.worker.volume.job.JobStep.SHELVE;
+
+import dev.skein.model.StandbySettings;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import java.util.List;
+
+/// Lists the [JobStep]s of standbys, and of the moves and failovers that take a standby's copy.
+final class StandbySteps {
+  /// The standby's node repeats these steps.
+  static final List<JobStep> ROUND = List.of(APPLY, AWAIT_ROUND, FETCH, COMMIT);
+
+  private StandbySteps() {}
+
+  /// Returns whether the job is a standby that has not ended.
+  static boolean repeats(VolumeJob job) {
+    return StandbySettings.isStandby(job) && !JobStep.isDecided(job);
+  }
+
+  /// The owner checks the volumes in each round. Its spool is swept when the job is gone.
+  static List<JobStep> ofStandby(VolumeJob job, String nodeId) {
+    if (!job.getTargetNodeId().equals(nodeId)) {
+      return repeats(job) ? List.of(LEASE, SERVE) : List.of();
+    }
+    return repeats(job)
+        ? List.of(PROMISE, APPLY, AWAIT_ROUND, FETCH, COMMIT)
+        : List.of(FORGET, SHELVE);
+  }
+
+  /// Returns the target's steps in a move or a failover.
+  static List<JobStep> ofTaker(VolumeJob job) {
+    var phase = job.getPhase();
+    if (phase == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED) {
+      return StandbySettings.isFailover(job) ? List.of(RESUME, DISCARD) : List.of(DISCARD);
+    } else if (JobStep.isDecided(job)) {
+      return JobStep.hasPlaced(job) ? List.of() : List.of(APPLY, PLACE);
+    } else if (StandbySettings.isFailover(job)) {
+      return phase == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING
+          ? List.of(RESERVE, REFUSE, APPLY, AWAIT_LEASE)
+          : List.of();
+    }
+    return phase == VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING
+        ? List.of()
+        : List.of(RESERVE, APPLY, FETCH, COMMIT, APPLY);
+  }
+}

@@ -71,6 +71,8 @@ public final class NodeTransfers implements AutoCloseable {
   private volatile VolumeSource volumes =
       (_, _, link) -> link.end("it has no order to send volumes");
   private volatile VolumeSource machines = volumes;
+  private volatile VolumeSource rounds = volumes;
+  private volatile VolumeSource leases = volumes;
   private volatile PortUse listening = _ -> {};
   private volatile PortUse dialling = _ -> {};
   private volatile boolean closed;
@@ -231,6 +233,18 @@ public final class NodeTransfers implements AutoCloseable {
     return listen();
   }
 
+  /// Opens the port for the rounds of standbys too, and returns it.
+  public int serveRounds(VolumeSource source) throws IOException {
+    rounds = source;
+    return listen();
+  }
+
+  /// Opens the port for the leases of standbys too, and returns it.
+  public int serveLeases(VolumeSource source) throws IOException {
+    leases = source;
+    return listen();
+  }
+
   /// Calls the source of a move.
   public TransferStream link(Peer source, VolumeRequest request) throws IOException {
     return peers().link(source, request, new BandwidthLimiter(0, config.nanoTime()));
@@ -316,7 +330,13 @@ public final class NodeTransfers implements AutoCloseable {
 
     @Override
     public void serve(VolumeRequest request, TransferStream link) throws IOException {
-      (request.getStreamValue() == 0 ? volumes : machines).serve(nodeId, request, link);
+      if (request.getRound()) {
+        rounds.serve(nodeId, request, link);
+      } else if (request.getLease()) {
+        leases.serve(nodeId, request, link);
+      } else {
+        (request.getStreamValue() == 0 ? volumes : machines).serve(nodeId, request, link);
+      }
     }
 
     private boolean isGranted(BlobRequest request) throws IOException {

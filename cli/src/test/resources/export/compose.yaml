@@ -70,6 +70,11 @@ services:
     x-skein:
       backup:
         {repository: nas, schedule: "@daily", timezone: UTC, consistency: command, command: sh -c 'a > b', keep: {last: 1, daily: 2, weekly: 3, monthly: 4}}
+      standby: {every: 30s, freeze_limit: 500ms, failover: true, failover_after: 0s, max_age: 10m}
+  queue:
+    image: tools:1
+    volumes: ["queue:/queue"]
+    x-skein: {standby: true}
   db:
     image: postgres:17
     network_mode: host
@@ -112,6 +117,7 @@ networks:
 volumes:
   data: {labels: {backup: daily}, driver_opts: {type: tmpfs, device: tmpfs}}
   slots: {name: "slot-{{.Task.Slot}}"}
+  queue: {}
   root: {}
   foreign: {external: true}
 secrets:

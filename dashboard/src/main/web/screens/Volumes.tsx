@@ -4,7 +4,7 @@ import { call } from "../api/calls";
 import { useRights, useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { href, useParam } from "../router";
-import { bytes, capital, clock, command, date, number, sentence } from "../text/format";
+import { bytes, capital, clock, command, date, duration, number, sentence } from "../text/format";
 import { Action, Field, Form, Warnings } from "../ui/Action";
 import { Command, Empty, Loaded, Page, Tabs } from "../ui/Page";
 import { Age, Bar, Status } from "../ui/Status";
@@ -15,7 +15,7 @@ type Job = Schema["VolumeJobStatus"];
 
 export function Volumes(): VNode {
   return (
-    <Page title="Volumes" about="The data on each node, with its moves, backups and restores.">
+    <Page title="Volumes" about="The data on each node, with its standbys, moves, backups and restores.">
       <Tabs tabs={{ volumes: () => <Stored />, jobs: () => <Jobs /> }} />
     </Page>
   );
@@ -51,6 +51,7 @@ function Stored(): VNode {
                     { title: "Size", style: "number", cell: ({ Bytes = 0 }) => (Bytes < 0 ? "–" : bytes(Bytes)) },
                     { title: "Replicas", style: "wide", cell: (row) => row.Replicas?.join(", ") || "–" },
                     { title: "Last backup", cell: (row) => <LastBackup volume={row} /> },
+                    Volumes.some((row) => row.Standby) && { title: "Standby", cell: (row) => <Standby volume={row} /> },
                     isAdmin && { title: "Actions", style: "buttons", cell: (row) => <VolumeActions volume={row} /> },
                   ]}
                 />
@@ -80,9 +81,24 @@ function LastBackup({ volume: { LastBackup: time, BackupProblem, Retired } }: { 
   );
 }
 
+const ageOf = (nanos = 0): string => `${duration(nanos / 1e6)} old`;
+
+function Standby({ volume: { Standby: standby } }: { volume: Volume }): VNode {
+  if (standby === undefined) return <span class="faint">–</span>;
+  const { Node, Round, Age: age, Problem } = standby;
+  return (
+    <>
+      {Problem && <Status condition="degraded" text="needs attention" />}{" "}
+      {Node ? `${Node}, ${Round ? ageOf(age) : "no copy yet"}` : !Problem && <span class="faint">None</span>}
+      {Problem && <small>{sentence(Problem)}</small>}
+    </>
+  );
+}
+
 function VolumeActions({ volume }: { volume: Volume }): VNode {
   const { Name: name, Node, NodeID } = volume;
   const isOffered = !volume.Retired && !volume.JobID;
+  const canFailOver = volume.Standby?.CanFailOver === true;
   const subject = `${name} on ${Node}`;
   return (
     <div class="actions">
@@ -99,7 +115,27 @@ function VolumeActions({ volume }: { volume: Volume }): VNode {
       <Action label="Move" subject={subject} isOffered={isOffered}>
         <Move volume={volume} />
       </Action>
+      <Action label="Fail over" subject={subject} kind="danger" isOffered={isOffered && canFailOver}>
+        <Failover volume={volume} />
+      </Action>
     </div>
+  );
+}
+
+function Failover({ volume: { Name: name, Node, NodeID, Standby: standby } }: { volume: Volume }): VNode {
+  const instant = Date.parse(standby?.Round?.Instant ?? "");
+  return (
+    <Form
+      title={`Fail over ${name} from ${Node}?`}
+      command={command("volume", "failover", "--from", Node, name)}
+      run={() => call("post", "/skein/v1/volumes/{name}/failover", { name }, { From: NodeID })}
+      done="The failover has begun."
+    >
+      <p>
+        The replica starts on {standby?.Node} with the standby, which is {ageOf(standby?.Age)}. It loses what it wrote
+        after {date(instant)} {clock(instant)}. Those writes stay in an old copy on {Node}.
+      </p>
+    </Form>
   );
 }
 
@@ -141,7 +177,7 @@ function Jobs(): VNode {
                   title: "Job",
                   cell: ({ Job, Task }) => (
                     <Named
-                      name={`${capital(Job?.Type ?? "")} ${[Task, Job?.Volumes?.join(", ")].filter(Boolean).join(" with ")}`}
+                      name={`${capital(typeOf(Job))} ${[Task, Job?.Volumes?.join(", ")].filter(Boolean).join(" with ")}`}
                       below={Job?.ID}
                     />
                   ),
@@ -159,9 +195,21 @@ function Jobs(): VNode {
   );
 }
 
-export function Phase({ row: { Job, Progress } }: { row: Job }): VNode {
+const typeOf = (job: Job["Job"]): string => (job?.Type === "restore" && job.StandbyID ? "failover" : (job?.Type ?? ""));
+
+export function Phase({ row: { Job, Progress, RoundAge } }: { row: Job }): VNode {
   const { Activity = "", BytesDone = 0, BytesTotal = 0 } = Progress ?? {};
   const phase = Job?.Phase;
+  if (Job?.Type === "standby" && Job.Round && phase !== "done") {
+    const { Freeze = 0, SentBytes = 0 } = Job.Round;
+    const last = `The last round froze for ${number(Freeze / 1e6)} ms and sent ${bytes(SentBytes)}.`;
+    return (
+      <>
+        {ageOf(RoundAge)}
+        <small>{[last, sentence(Job.Message || Activity)].join(" ")}</small>
+      </>
+    );
+  }
   return (
     <>
       <Status condition={phase === "done" ? "healthy" : phase === "failed" ? "failing" : "changing"} text={phase} />
@@ -179,10 +227,10 @@ function Cancel({ row: { Job } }: { row: Job }): VNode {
     <Action
       label="Undo"
       subject={`job ${id}`}
-      isOffered={["copying", "stopping", "finishing"].includes(Job?.Phase ?? "")}
+      isOffered={Job?.Type !== "standby" && ["copying", "stopping", "finishing"].includes(Job?.Phase ?? "")}
     >
       <Form
-        title={`Undo the ${Job?.Type}?`}
+        title={`Undo the ${typeOf(Job)}?`}
         command={command("volume", "cancel", id)}
         run={() => call("post", "/skein/v1/volume-jobs/{id}/cancel", { id })}
         done="The job is cancelled."

@@ -57,6 +57,72 @@ class VolumeCommandsTest {
   }
 
   @Test
+  void standbysAreListedWithTheirNodesAndAges() throws IOException {
+    var volumes =
+        """
+        {"Volumes": [
+          {"Name": "a", "Node": "w1", "Standby": {"Node": "w2", "Age": 72500000000,
+           "Round": {"Instant": "2026-03-01T11:58:47Z"}, "Problem": "node w2 is down"}},
+          {"Name": "b", "Node": "w1", "Standby": {"Node": "w3"}},
+          {"Name": "c", "Node": "w1", "Standby": {}}]}
+        """;
+    var jobs =
+        """
+        {"Jobs": [{"Source": "w1", "Target": "w2", "RoundAge": 12000000000, "Job": {"ID": "s1",
+          "Type": "standby", "Volumes": ["a"], "Phase": "copying",
+          "Round": {"Number": 7, "Took": 900000000, "Freeze": 40000000, "SentBytes": 2048}}}]}
+        """;
+    try (var skein =
+        new CommandLineFixture()
+            .on("GET /skein/v1/volumes", volumes)
+            .on("GET /skein/v1/volume-jobs", jobs)) {
+      assertThat(skein.run(words("volume ls --cluster")).out().replaceAll("  +", "|").lines())
+          .map(line -> line.replaceAll("\\|$", ""))
+          .containsExactly(
+              "VOLUME NAME|NODE|SIZE|REPLICA|LAST BACKUP|STANDBY|STATUS",
+              "a|w1|0B|none|w2, 1m12s old|standby: node w2 is down",
+              "b|w1|0B|none|w3, no copy yet",
+              "c|w1|0B|none|none");
+      var fields = "{{.StandbyNode}},{{.StandbyAge}},{{.StandbyInstant}}";
+      assertThat(skein.run(words("volume ls --cluster --format " + fields)).out().lines())
+          .containsExactly("w2,1m12s,2026-03-01T11:58:47Z", "w3,,", ",,");
+      assertThat(skein.run(words("volume jobs s1")).out())
+          .contains("12s old; round 7 took 900 ms, froze for 40 ms and sent 2KiB");
+    }
+  }
+
+  @Test
+  void aFailoverSaysWhatItLosesBeforeItBeginsAndHowToRescueThat() throws IOException {
+    var job =
+        """
+        {"Jobs": [{"Source": "w1", "Target": "w2", "RoundAge": 50000000000, "Job": {"ID": "j1",
+          "Type": "restore", "StandbyID": "s1", "Volumes": ["data"], "SourceNodeID": "n1",
+          "TargetNodeID": "n2", "Phase": "%s", "LostAt": "2026-03-01T11:59:21.200Z",
+          "Round": {"Instant": "2026-03-01T11:59:10Z"}}}]}
+        """;
+    try (var skein =
+        moving(Answer.json(200, job.formatted("done")))
+            .on("POST /skein/v1/volumes/data/failover", job.formatted("copying"))) {
+      var dry = skein.run(words("volume failover data --dry-run"));
+      assertThat(dry.out()).isEqualTo("The standby of data on w2 is 50s old.\n");
+      assertThat(dry.err())
+          .contains("after 2026-03-01T11:59:10Z", "12s until w1 was last heard of");
+      assertThat(skein.requestLines()).filteredOn(line -> line.startsWith("POST")).hasSize(1);
+
+      var result = skein.run(words("volume failover data"));
+
+      assertThat(result.code()).isZero();
+      assertThat(result.out())
+          .containsSubsequence(
+              "is 50s old",
+              "data: taking over",
+              "Failed over data from w1 to w2.",
+              "skein cp --old --node w1 volume:data:/. DIR");
+      assertThat(skein.run(words("volume failover -d data")).out()).isEqualTo("j1\n");
+    }
+  }
+
+  @Test
   void aMigrationEndsWithItsPause() throws IOException {
     var job =
         """

@@ -8,6 +8,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Defaults;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Config;
@@ -124,6 +125,9 @@ final class EventMapper {
             .putAttributes("name", String.join(",", job.getVolumesList()))
             .putAttributes("job", word(job.getType(), "VOLUME_JOB_TYPE_"))
             .putAttributes("state", word(job.getPhase(), "VOLUME_JOB_PHASE_"));
+    if (StandbySettings.isFailover(job)) {
+      event.putAttributes("job", "failover");
+    }
     if (Migrations.is(job)) {
       event.putAttributes("name", ServiceStates.replicaName(commit.after(), job.getTaskId()));
       event.putAttributes("task.id", job.getTaskId());

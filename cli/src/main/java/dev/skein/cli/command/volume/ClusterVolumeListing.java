@@ -9,9 +9,13 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.model.StandbyText;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
+import dev.skein.proto.v1.StandbyStatus;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -39,19 +43,7 @@ final class ClusterVolumeListing {
                 filters.getOrDefault("dangling", List.of("true", "false")).stream()
                     .map(Flag::readBoolean)
                     .toList());
-    var listing =
-        new Listing<ClusterVolume>("Name")
-            .column("Name", "VOLUME NAME", ClusterVolume::getName)
-            .column("Node", ClusterVolume::getNode)
-            .field("NodeID", "NODE ID", ClusterVolume::getNodeId)
-            .column("Size", each -> each.getBytes() < 0 ? "" : HumanUnits.bytes(each.getBytes()))
-            .field("Bytes", ClusterVolume::getBytes)
-            .column("Replicas", "REPLICA", each -> String.join(",", each.getReplicasList()))
-            .column("LastBackup", "LAST BACKUP", each -> lastBackup(each, context))
-            .column("Status", each -> status(each, context))
-            .field("JobID", "JOB", ClusterVolume::getJobId)
-            .field("RetiredID", "OLD COPY", each -> each.getRetired().getId())
-            .field("RetiredPath", "PATH", each -> each.getRetired().getPath());
+    var volumes = new ArrayList<ClusterVolume>();
     for (var node : filters.getOrDefault("node", List.of(""))) {
       var found = list(client, node);
       found.getWarningsList().forEach(context::warn);
@@ -60,11 +52,53 @@ final class ClusterVolumeListing {
         if (!(volume.hasRetired() && arguments.is("quiet"))
             && names.stream().anyMatch(volume.getName()::contains)
             && dangling.contains(volume.getReplicasCount() == 0)) {
-          listing.add(volume);
+          volumes.add(volume);
         }
       }
     }
-    return ListingFlags.print(context, arguments, listing);
+    var listing = listing(context, volumes.stream().anyMatch(ClusterVolume::hasStandby));
+    return ListingFlags.print(context, arguments, listing.addAll(volumes));
+  }
+
+  private static Listing<ClusterVolume> listing(CommandContext context, boolean showsStandbys) {
+    var listing =
+        new Listing<ClusterVolume>("Name")
+            .column("Name", "VOLUME NAME", ClusterVolume::getName)
+            .column("Node", ClusterVolume::getNode)
+            .field("NodeID", "NODE ID", ClusterVolume::getNodeId)
+            .column("Size", each -> each.getBytes() < 0 ? "" : HumanUnits.bytes(each.getBytes()))
+            .field("Bytes", ClusterVolume::getBytes)
+            .column("Replicas", "REPLICA", each -> String.join(",", each.getReplicasList()))
+            .column("LastBackup", "LAST BACKUP", each -> lastBackup(each, context));
+    if (showsStandbys) {
+      listing.column("Standby", ClusterVolumeListing::standby);
+    } else {
+      listing.field("Standby", ClusterVolumeListing::standby);
+    }
+    return listing
+        .field("StandbyNode", "STANDBY NODE", each -> each.getStandby().getNode())
+        .field("StandbyAge", "STANDBY AGE", each -> age(each.getStandby()))
+        .field("StandbyInstant", "STANDBY INSTANT", each -> instant(each.getStandby()))
+        .column("Status", each -> status(each, context))
+        .field("JobID", "JOB", ClusterVolume::getJobId)
+        .field("RetiredID", "OLD COPY", each -> each.getRetired().getId())
+        .field("RetiredPath", "PATH", each -> each.getRetired().getPath());
+  }
+
+  private static String standby(ClusterVolume volume) {
+    var standby = volume.getStandby();
+    if (standby.getNode().isEmpty()) {
+      return volume.hasStandby() ? "none" : "";
+    }
+    return standby.getNode() + ", " + (standby.hasRound() ? age(standby) + " old" : "no copy yet");
+  }
+
+  private static String age(StandbyStatus standby) {
+    return standby.hasRound() ? StandbyText.time(Times.duration(standby.getAge())) : "";
+  }
+
+  private static String instant(StandbyStatus standby) {
+    return standby.hasRound() ? Times.instant(standby.getRound().getInstant()).toString() : "";
   }
 
   /// The volumes and old copies of a node, or of all nodes for the empty name.
@@ -85,7 +119,11 @@ final class ClusterVolumeListing {
       return "old copy, kept " + VolumeJobText.until(volume.getRetired(), context.zone());
     }
     var problem = volume.getBackupProblem();
-    return Stream.of(volume.getStatus(), problem.isEmpty() ? "" : "backup " + problem)
+    var ofStandby = volume.getStandby().getProblem();
+    return Stream.of(
+            volume.getStatus(),
+            problem.isEmpty() ? "" : "backup " + problem,
+            ofStandby.isEmpty() ? "" : "standby: " + ofStandby)
         .filter(text -> !text.isEmpty())
         .collect(Collectors.joining("; "));
   }

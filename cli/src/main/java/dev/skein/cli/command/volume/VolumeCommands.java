@@ -93,7 +93,9 @@ public final class VolumeCommands {
                 + " with --cluster: dangling, name, node.")
         .flags(
             ListingFlags.FILTER, ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only names"))
-        .flags(Flag.bool("cluster", "List all nodes' volumes, with sizes, replicas and backups"))
+        .flags(
+            Flag.bool(
+                "cluster", "List all nodes' volumes, with sizes, replicas, backups and standbys"))
         .examples(
             "skein volume ls",
             "skein volume ls --filter dangling=true -q",

@@ -54,6 +54,8 @@ public final class VolumeJobText {
     told = told.isEmpty() ? status.getJob().getMessage() : told;
     var phase =
         switch (status.getJob().getPhase()) {
+          case VOLUME_JOB_PHASE_COPYING ->
+              StandbySettings.isFailover(status.getJob()) ? "taking over" : "copying";
           case VOLUME_JOB_PHASE_STOPPING -> "stopping the tasks";
           case VOLUME_JOB_PHASE_DONE -> migrates(status) ? "cleaning up" : "starting the tasks";
           default -> HumanUnits.word(status.getJob().getPhase());
@@ -73,6 +75,26 @@ public final class VolumeJobText {
     }
     return ", %s of %s (%d%%)"
         .formatted(HumanUnits.bytes(done), HumanUnits.bytes(total), done * 100 / total);
+  }
+
+  /// Describes an unfinished standby: its age and its last round, or else its first copy.
+  static String standby(VolumeJobStatus status) {
+    var job = status.getJob();
+    var activity = status.getProgress().getActivity();
+    var told = job.getMessage().isEmpty() ? activity : job.getMessage();
+    var present = told.isEmpty() ? "" : "; " + told;
+    if (!job.hasRound()) {
+      return "no copy yet" + present + figures(status);
+    }
+    var round = job.getRound();
+    return "%s old; round %d took %d ms, froze for %d ms and sent %s%s"
+        .formatted(
+            StandbyText.time(Times.duration(status.getRoundAge())),
+            round.getNumber(),
+            Times.duration(round.getTook()).toMillis(),
+            Times.duration(round.getFreeze()).toMillis(),
+            HumanUnits.bytes(round.getSentBytes()),
+            present);
   }
 
   /// Describes a move, such as `data (2GiB) from w1 to w2`.

@@ -19,6 +19,7 @@ import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.GoDuration;
 import dev.skein.model.Quantity;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.MoveVolumeRequest;
@@ -93,8 +94,8 @@ public final class VolumeMoveCommands {
   static Leaf jobs() {
     return Leaf.of(
             "[OPTIONS] [JOB]",
-            "List the moves, backups and restores of volumes and the migrations of machines, the"
-                + " newest first, or follow one of them to its end.")
+            "List the moves, backups, restores, standbys and failovers of volumes and the"
+                + " migrations of machines, the newest first, or follow one of them to its end.")
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
         .naming(JOBS)
         .examples("skein volume jobs", "skein volume jobs 3k9x")
@@ -109,7 +110,8 @@ public final class VolumeMoveCommands {
             ? RequestTarget.of(JOBS_ROUTE)
             : RequestTarget.of(JOBS_ROUTE, arguments.name(0));
     var found = client.get(target, VolumeJobList.getDefaultInstance());
-    if (follows) {
+    // A standby has no end to wait for.
+    if (follows && !StandbySettings.isStandby(found.getJobs(0).getJob())) {
       return VolumeJobProgress.follow(context, arguments, found);
     }
     var full = arguments.is("no-trunc");
@@ -127,8 +129,11 @@ public final class VolumeMoveCommands {
   }
 
   private static String message(VolumeJobStatus status) {
-    return VolumeJobText.hasEnded(status)
-        ? status.getJob().getMessage()
+    if (VolumeJobText.hasEnded(status)) {
+      return status.getJob().getMessage();
+    }
+    return StandbySettings.isStandby(status.getJob())
+        ? VolumeJobText.standby(status)
         : VolumeJobText.activity(status) + VolumeJobText.figures(status);
   }
 

@@ -210,6 +210,11 @@ class ConvertedStackTest {
           x-skein: {vm: {memory: 4096}}           | .x-skein.vm.memory: invalid memory of 4096 bytes
           x-skein: {vm: {ssh_keys: [no.pub]}}     | .x-skein.vm.ssh_keys[0]:
           x-skein: {vm: {disks: [{size: 1g}]}}    | .x-skein.vm.disks[0]: the disk needs a volume
+          x-skein: {standby: 30s}                 | .x-skein.standby: must be true or false
+          x-skein: {standby: [every]}             | .x-skein.standby: must be a mapping
+          x-skein: {standby: {evry: 30s}}         | .x-skein.standby.evry: unknown key: use every, freeze_limit, failover
+          x-skein: {standby: {every: 30}}         | .x-skein.standby.every:
+          x-skein: {standby: {failover: 3s}}      | .x-skein.standby.failover: must be true or false
           x-skein: {schedule: never}              | :
           """)
   void aMistakeHasOneErrorWithItsPlace(String keys, String error) throws IOException {
@@ -728,6 +733,23 @@ class ConvertedStackTest {
     assertThat(converted.spec("a").hasVolumeBackup()).isTrue();
     assertThat(converted.spec("b").getVolumeBackup().getCommandList())
         .containsExactly("sh", "-c", "a > b");
+  }
+
+  @Test
+  void aStandbyIsASwitchOrAMapping() throws IOException {
+    var converted =
+        convert(
+            """
+            services:
+              a: {image: a, volumes: ["a:/d"], x-skein: {standby: {every: 30s, failover: true}}}
+              b: {image: a, volumes: ["b:/d"], x-skein: {standby: true}}
+              c: {image: a, volumes: ["c:/d"], x-skein: {standby: false}}
+            volumes: {a: {}, b: {}, c: {}}
+            """);
+    assertThat(converted.spec("a").getStandby().getEvery().getSeconds()).isEqualTo(30);
+    assertThat(converted.spec("a").getStandby().getFailover()).isTrue();
+    assertThat(converted.spec("b").hasStandby()).isTrue();
+    assertThat(converted.spec("c").hasStandby()).isFalse();
   }
 
   @Test

@@ -5,6 +5,7 @@ import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.ToldProblem;
 import java.time.Duration;
 import java.time.Instant;
@@ -58,10 +59,11 @@ final class AlertPolicy {
       Instant wall,
       Supplier<AlertMessage.Builder> blank) {
     var told = new LinkedHashMap<String, ToldProblem>();
+    var present = ids(problems);
     status.getToldList().stream()
         .filter(it -> !it.hasEndedAt() || !isForgotten(it, wall))
+        .filter(it -> !isEvent(it.getProblem()) || present.contains(it.getProblem().getId()))
         .forEach(it -> told.put(it.getProblem().getId(), it));
-    var present = ids(problems);
     var causes = problems.stream().filter(it -> !present.contains(it.getCausedBy())).toList();
     var missed = new HashSet<>(told.keySet());
     missed.removeAll(present);
@@ -80,17 +82,14 @@ final class AlertPolicy {
             .filter(it -> !present.contains(it.getCausedBy()) && isNews(it, told, failing))
             .toList();
     var ended = told.values().stream().filter(this::hasEnded).toList();
-    if (ended.isEmpty()
-        && unknown.stream().noneMatch(it -> sightings.hasLasted(it.getId(), after))) {
+    if (ended.isEmpty() && unknown.stream().noneMatch(it -> hasLasted(it, after))) {
       return status;
     }
     var recovered = ended.stream().map(it -> end(it, told, wall)).toList();
     // Problems that have begun at about the same time share a message.
     var begun =
         remember(
-            unknown.stream()
-                .filter(it -> sightings.hasLasted(it.getId(), after.dividedBy(2)))
-                .toList(),
+            unknown.stream().filter(it -> hasLasted(it, after.dividedBy(2))).toList(),
             told,
             failing);
     if (begun.isEmpty() && recovered.isEmpty()) {
@@ -103,16 +102,27 @@ final class AlertPolicy {
     return status.toBuilder().clearTold().addAllTold(told.values()).setPending(message).build();
   }
 
+  /// A failover is told at once. Its end is not told, because the lost writes don't come back.
+  private static boolean isEvent(Problem problem) {
+    return problem.getType() == ProblemType.PROBLEM_TYPE_FAILED_OVER;
+  }
+
+  private boolean hasLasted(Problem problem, Duration length) {
+    return isEvent(problem) || sightings.hasLasted(problem.getId(), length);
+  }
+
   private static boolean isForgotten(ToldProblem entry, Instant wall) {
     return Times.instant(entry.getEndedAt()).plus(REMEMBERED).isBefore(wall);
   }
 
-  /// A problem that the channel knows is news again only if it has become a failure.
+  /// A problem that the channel knows is news again only if it has become a failure, or if it is
+  /// another event.
   private static boolean isNews(
       Problem problem, Map<String, ToldProblem> told, Set<String> failing) {
     var entry = told.get(problem.getId());
     return entry == null
         || entry.hasEndedAt()
+        || (isEvent(problem) && !problem.getCause().equals(entry.getProblem().getCause()))
         || (failing.contains(problem.getId())
             && entry.getProblem().getCondition() != Condition.CONDITION_FAILING);
   }
@@ -149,7 +159,7 @@ final class AlertPolicy {
     var remembered = new ArrayList<Problem>();
     for (var problem : problems) {
       var brief = problem.toBuilder().clearText().clearRepair().clearMutedUntil();
-      if (told.size() >= CAUSES_MAX) {
+      if (told.size() >= CAUSES_MAX && !isEvent(problem)) {
         brief.clearCause();
       }
       if (failing.contains(problem.getId())) {

@@ -63,6 +63,7 @@ public final class ProblemRecords {
           PROBLEM_TYPE_BACKUP_MISSING,
           PROBLEM_TYPE_REPOSITORY_FAILING,
           PROBLEM_TYPE_VOLUME_JOB_STUCK,
+          PROBLEM_TYPE_FAILED_OVER,
           PROBLEM_TYPE_IMAGE_COPIES,
           PROBLEM_TYPE_CHANNEL_FAILING ->
           false;

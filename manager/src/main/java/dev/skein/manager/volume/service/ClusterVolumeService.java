@@ -235,7 +235,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     var list = VolumeJobList.newBuilder();
     for (var job : jobs.stream().sorted(VolumeJobs.BY_AGE.reversed()).toList()) {
       if (list.getJobsCount() < JOBS_LISTED_MAX || !VolumeJobs.isFinished(job)) {
-        var status = VolumeJobViews.of(state, job);
+        var status = VolumeJobViews.of(state, job, clock.instant());
         var told = progresses.get(job.getId());
         if (told != null && !status.hasProgress()) {
           status.setProgress(told);

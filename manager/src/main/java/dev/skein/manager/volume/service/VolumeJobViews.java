@@ -2,6 +2,7 @@ package dev.skein.manager.volume.service;
 
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.TaskState;
@@ -41,6 +42,16 @@ public final class VolumeJobViews {
     return status;
   }
 
+  /// The same with the age of the round that a standby or a failover has.
+  public static VolumeJobStatus.Builder of(ClusterState state, VolumeJob job, Instant now) {
+    var status = of(state, job);
+    return job.hasRound() ? status.setRoundAge(Times.proto(age(job, now))) : status;
+  }
+
+  private static Duration age(VolumeJob job, Instant now) {
+    return Duration.between(Times.instant(job.getRound().getInstant()), now);
+  }
+
   private static void addRestart(
       ClusterState state, VolumeJob job, VolumeJobStatus.Builder status) {
     var waiting = new TreeSet<String>();
@@ -60,7 +71,8 @@ public final class VolumeJobViews {
       }
     }
     status.addAllWaiting(waiting);
-    var stopped = Times.instant(job.getStoppedAt());
+    var stopped =
+        Times.instant(StandbySettings.isFailover(job) ? job.getLostAt() : job.getStoppedAt());
     if (waiting.isEmpty() && !started.isEmpty() && started.last().isAfter(stopped)) {
       status.setDowntime(Times.proto(Duration.between(stopped, started.last())));
     }

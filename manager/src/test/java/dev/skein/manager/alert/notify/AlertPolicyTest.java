@@ -1,5 +1,6 @@
 package dev.skein.manager.alert.notify;
 
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_FAILED_OVER;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPLICAS_FAILING;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_ROUTE_UNANSWERED;
@@ -79,6 +80,19 @@ class AlertPolicyTest {
     assertThat(recovered.getCause()).isEqualTo("It is down.");
     assertThat(Times.instant(recovered.getSince())).isEqualTo(START);
     assertThat(Times.instant(recovered.getUntil())).isEqualTo(end);
+  }
+
+  @Test
+  void eachFailoverIsToldAtOnceAndItsEndNever() {
+    var first = Problems.degraded(PROBLEM_TYPE_FAILED_OVER, "volume", "data", "To w2.", "Rescue.");
+    pass(1, node("w1"), first.build());
+    assertThat(messages()).containsExactly("+data");
+    pass(600, first.build());
+    pass(600, first.setCause("To w3.").build());
+    pass(7200);
+    assertThat(messages()).containsExactly("+data", "+data");
+    pass(600, first.setCause("To w1.").build());
+    assertThat(messages()).containsExactly("+data", "+data", "+data");
   }
 
   @Test

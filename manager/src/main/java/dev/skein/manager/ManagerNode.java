@@ -60,6 +60,7 @@ import dev.skein.manager.stack.StackVolumeSweeper;
 import dev.skein.manager.upgrade.UpgradeService;
 import dev.skein.manager.volume.backup.RepositoryChecker;
 import dev.skein.manager.volume.backup.VolumeBackupService;
+import dev.skein.manager.volume.lease.LeaseService;
 import dev.skein.manager.volume.service.ClusterVolumeService;
 import dev.skein.manager.volume.service.CopyNodeSelector;
 import dev.skein.manager.volume.session.VolumeQueries;
@@ -259,6 +260,7 @@ public final class ManagerNode implements AutoCloseable {
                 store, mutations, questions, config.nodeId(), ids, config.clock()),
             new ClusterVolumeService(
                 store, mutations, questions, dispatcher::volumeProgress, ids, config.clock()),
+            new LeaseService(store),
             new NodeCheckService(raft, reports, config.clock()),
             new CertificateAuthorityService(
                 store, raft::isLeader, leader, config.clock(), config.random()),

@@ -22,6 +22,7 @@ import dev.skein.proto.v1.UsageRecordsGrpc;
 import dev.skein.proto.v1.ViewsGrpc;
 import dev.skein.proto.v1.VolumeAnswersGrpc;
 import dev.skein.proto.v1.VolumeBackupsGrpc;
+import dev.skein.proto.v1.VolumeLeasesGrpc;
 import java.util.Map;
 
 /// Which roles may call which service. Unlisted services refuse all callers.
@@ -39,6 +40,7 @@ enum AccessPolicy {
           Map.entry(DispatcherGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(TransfersGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(VolumeAnswersGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(VolumeLeasesGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ClusterVolumesGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(VolumeBackupsGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(UpgradesGrpc.SERVICE_NAME, MANAGERS),

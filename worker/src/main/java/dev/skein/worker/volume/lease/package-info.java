@@ -1,0 +1,8 @@
+/// Keeps two copies of a volume with a standby from serving at once.
+///
+/// [LeaseHolder] runs an [OwnerLease] for each standby of this node's volumes, and gives the
+/// deadlines to [TaskFences]. [LeaseGrantor] answers the owners of the standbys on this node.
+@NullMarked
+package dev.skein.worker.volume.lease;
+
+import org.jspecify.annotations.NullMarked;

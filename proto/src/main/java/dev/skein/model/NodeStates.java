@@ -9,6 +9,9 @@ public final class NodeStates {
   /// How the status message of a node begins whose daemon has announced a restart.
   public static final String RESTART_MESSAGE = "the daemon restarts";
 
+  /// The status message of a node that is down after an orderly shutdown.
+  public static final String SHUTDOWN_MESSAGE = "the machine was shut down";
+
   private NodeStates() {}
 
   public static boolean isReady(Node node) {
@@ -18,6 +21,10 @@ public final class NodeStates {
   /// Whether the leader has given the node up. A disconnected node is neither ready nor down.
   public static boolean isDown(Node node) {
     return node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
+  }
+
+  public static boolean wasShutDown(Node node) {
+    return isDown(node) && node.getStatus().getMessage().equals(SHUTDOWN_MESSAGE);
   }
 
   /// Whether the node's daemon has announced a restart, and the leader still waits for it.

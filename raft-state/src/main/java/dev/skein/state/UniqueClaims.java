@@ -64,6 +64,11 @@ public final class UniqueClaims {
     return volume(nodeId, name) + " lost";
   }
 
+  /// The prefix of the claims of a volume's standbys. The id of a standby's node completes it.
+  public static String standbys(String nodeId, String name) {
+    return STANDBYS + nodeId + " " + name + " ";
+  }
+
   static List<String> of(@Nullable Message object) {
     return switch (object) {
       case Task task
@@ -125,8 +130,10 @@ public final class UniqueClaims {
   private static List<String> ofJob(VolumeJob job) {
     var isDone = job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
     if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_STANDBY) {
-      var place = STANDBYS + job.getSourceNodeId() + " " + job.getTargetNodeId() + " ";
-      return isDone ? List.of() : job.getVolumesList().stream().map(place::concat).toList();
+      return job.getVolumesList().stream()
+          .filter(_ -> !isDone)
+          .map(name -> standbys(job.getSourceNodeId(), name) + job.getTargetNodeId())
+          .toList();
     }
     if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
         || (isDone

@@ -270,7 +270,7 @@ final class HeartbeatMonitor {
 
   private void wasShutDown(String nodeId, Entry entry) {
     entry.deadline = null;
-    become(nodeId, entry, NodeState.NODE_STATE_DOWN, "the machine was shut down");
+    become(nodeId, entry, NodeState.NODE_STATE_DOWN, NodeStates.SHUTDOWN_MESSAGE);
   }
 
   /// Records that a node's session ended.
@@ -349,6 +349,11 @@ final class HeartbeatMonitor {
     if (deadline == null || now.isBefore(deadline)) {
       return;
     }
+    down.add(id);
+    if (entry.shuttingDown) {
+      wasShutDown(id, entry);
+      return;
+    }
     entry.deadline = null;
     become(
         id,
@@ -363,7 +368,6 @@ final class HeartbeatMonitor {
           case NODE_STATE_UNKNOWN, NODE_STATE_DOWN, UNRECOGNIZED ->
               "the node did not report to the new leader";
         });
-    down.add(id);
   }
 
   private void become(String nodeId, Entry entry, NodeState state, String message) {

@@ -39,6 +39,11 @@ public final class Reboots {
         && reboot.getStateValue() < RebootState.REBOOT_STATE_COMPLETED_VALUE;
   }
 
+  /// Whether it is the node's turn in a running reboot.
+  public static boolean isAtWork(ClusterState state, String nodeId) {
+    return isRunning(of(state)) && of(state).getNodeId().equals(nodeId);
+  }
+
   /// Returns the change that drains a node for its reboot.
   public static Change drain(Node node, Instant now) {
     var drained = node.toBuilder().setDrainStartedAt(Times.timestamp(now));

@@ -259,7 +259,7 @@ public final class DrainMovePlanner implements Planner {
         .toList();
   }
 
-  private static boolean isGivenUp(List<VolumeJob> failures) {
+  static boolean isGivenUp(List<VolumeJob> failures) {
     return failures.size() >= ATTEMPTS_MAX
         || failures.stream().anyMatch(job -> job.getMessage().equals(VolumeJobs.CANCELLED));
   }

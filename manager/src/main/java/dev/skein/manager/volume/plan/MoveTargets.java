@@ -69,10 +69,12 @@ public final class MoveTargets {
   /// Returns why the node can't do its part in a job of this type, or null if it can.
   public static @Nullable String lack(Node node, VolumeJobType type) {
     var program = type == VolumeJobType.VOLUME_JOB_TYPE_MOVE ? "rsync" : "restic";
-    if (FeatureLevels.level(node) < Feature.FEATURE_MACHINES_VALUE) {
+    var isStandby = type == VolumeJobType.VOLUME_JOB_TYPE_STANDBY;
+    var level = isStandby ? Feature.FEATURE_PROJECTS_VALUE : Feature.FEATURE_MACHINES_VALUE;
+    if (FeatureLevels.level(node) < level) {
       return "its program is too old: update skein there";
     }
-    if (type == Migrations.TYPE) {
+    if (type == Migrations.TYPE || isStandby) {
       return null;
     }
     var reason = "install the package " + program;
@@ -104,6 +106,9 @@ public final class MoveTargets {
     }
     if (refusal == null) {
       refusal = collision(group, node);
+    }
+    if (refusal == null && type == VolumeJobType.VOLUME_JOB_TYPE_STANDBY) {
+      refusal = namesake(group, node);
     }
     if (refusal == null) {
       refusal = exclusion(group, node);
@@ -142,6 +147,16 @@ public final class MoveTargets {
     return claims.mapToInt(VolumeClaim::getSerializedSize).sum() > VolumeClaimPlanner.BYTES_PER_NODE
         ? "the node has no room for more volume claims"
         : null;
+  }
+
+  /// A standby lies beside such a volume unharmed, but could never take its place.
+  private static @Nullable String namesake(VolumeGroup group, Node node) {
+    var names = node.getDescription().getVolumes();
+    return Stream.concat(names.getWithDataList().stream(), names.getWithoutDataList().stream())
+        .filter(group.volumes()::contains)
+        .findFirst()
+        .map(name -> "it has another volume named " + name)
+        .orElse(null);
   }
 
   /// A claim on a node that a constraint excludes ties nothing, so a replica that does not run now
@@ -191,11 +206,7 @@ public final class MoveTargets {
   /// The active node for the group that has the fewest tasks of its services, and then the fewest
   /// tasks; null if none of the allowed nodes may take it.
   public @Nullable Node best(VolumeGroup group, VolumeJobType type, Predicate<Node> allowed) {
-    ToIntFunction<Node> copies =
-        node ->
-            replicas(group).stream()
-                .mapToInt(task -> board.tasksOf(task.getServiceId(), node.getId()))
-                .sum();
+    ToIntFunction<Node> copies = node -> copies(group, node);
     return state.nodes().values().stream()
         .filter(allowed)
         .filter(NodeStates::isActive)
@@ -203,6 +214,13 @@ public final class MoveTargets {
         .filter(node -> refusal(group, node, type) == null)
         .findFirst()
         .orElse(null);
+  }
+
+  /// Returns how many tasks of the group's services the node has.
+  int copies(VolumeGroup group, Node node) {
+    return replicas(group).stream()
+        .mapToInt(task -> board.tasksOf(task.getServiceId(), node.getId()))
+        .sum();
   }
 
   /// Counts the group on the node from now on.

@@ -62,7 +62,7 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
     var backups = new VolumeBackupStates(state, now);
     var rules = new VolumeJobRules(state, now);
     var changes = new ArrayList<Change>();
-    var room = Kinds.VOLUME_JOB.limit() - JOBS_LEFT - state.objects(Kinds.VOLUME_JOB).size();
+    var room = room(state);
     for (var node : state.nodes().values()) {
       if (node.getVolumeClaimsList().stream().noneMatch(it -> names.contains(it.getService()))) {
         continue;
@@ -81,6 +81,11 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
       }
     }
     return new Plan(changes, wakes);
+  }
+
+  /// Returns how many more jobs the leader may begin for schedules and standbys.
+  static int room(ClusterState state) {
+    return Kinds.VOLUME_JOB.limit() - JOBS_LEFT - state.objects(Kinds.VOLUME_JOB).size();
   }
 
   private static boolean mustWait(

@@ -1,5 +1,7 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.model.StandbySettings;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServiceStates;
@@ -71,6 +73,9 @@ public final class VolumeJobRules {
     if (draft.getClaimsCount() == 0) {
       draft.addAllClaims(group.claims());
     }
+    if (draft.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE) {
+      draft.setStandbyId(standbyOnTarget(draft, group));
+    }
     var isRestore = draft.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
     var job =
         draft
@@ -95,6 +100,17 @@ public final class VolumeJobRules {
     }
     begun++;
     return job;
+  }
+
+  /// Returns the id of the standby from which a move can go on, or "".
+  private String standbyOnTarget(VolumeJob.Builder move, VolumeGroup group) {
+    return VolumeStandbys.of(state, group.nodeId(), group.volumes()).stream()
+        .filter(standby -> standby.getTargetNodeId().equals(move.getTargetNodeId()))
+        .filter(standby -> standby.getVolumesList().equals(move.getVolumesList()))
+        .filter(_ -> !move.getVerifyAll())
+        .map(VolumeJob::getId)
+        .findFirst()
+        .orElse("");
   }
 
   /// Returns a new live migration, to be created in the state. Only this method decides whether a
@@ -171,6 +187,12 @@ public final class VolumeJobRules {
 
   /// Returns the job as cancelled.
   public static VolumeJob cancelled(VolumeJob job, Instant now) throws Rejection {
+    if (StandbySettings.isStandby(job) && !VolumeJobs.isFinished(job)) {
+      throw Rejection.precondition(
+          "job %s is a standby, which lasts as long as its setting: end it with \"skein service"
+              + " update --standby=false SERVICE\"",
+          job.getId());
+    }
     if (!VolumeJobs.isBeforeSwitch(job)) {
       throw Rejection.precondition(
           "job %s can't be cancelled: %s",
@@ -192,13 +214,19 @@ public final class VolumeJobRules {
             .formatted(VolumeJobs.describe(state, other));
       }
     }
-    // Otherwise the target could retire the new copy in place of the old one.
+    return unretired(
+        state, List.of(job.getSourceNodeId(), job.getTargetNodeId()), job.getVolumesList());
+  }
+
+  /// Describes an old copy of the volumes that one of the nodes has yet to retire. That node could
+  /// otherwise retire a new copy in place of the old one.
+  static @Nullable String unretired(
+      ClusterState state, List<String> nodeIds, List<String> volumes) {
     for (var other : state.objects(Kinds.VOLUME_JOB).values()) {
       if (other.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE
           && changesNode(other)
-          && !Collections.disjoint(other.getVolumesList(), job.getVolumesList())
-          && (other.getSourceNodeId().equals(job.getTargetNodeId())
-              || other.getSourceNodeId().equals(job.getSourceNodeId()))
+          && !Collections.disjoint(other.getVolumesList(), volumes)
+          && nodeIds.contains(other.getSourceNodeId())
           && VolumeJobs.hasWork(other, other.getSourceNodeId())) {
         return "node %s has yet to retire its copy after %s"
             .formatted(
@@ -224,8 +252,13 @@ public final class VolumeJobRules {
         job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
             && changesNode(job)
             && FeatureLevels.level(source) >= Feature.FEATURE_MACHINES_VALUE;
-    var lack = isPassive ? null : MoveTargets.lack(source, job.getType());
+    var lack = isPassive ? null : MoveTargets.lack(source, method(job));
     return lack == null ? null : "node %s has the volume, but %s".formatted(name, lack);
+  }
+
+  /// Returns the type of job whose programs copy this job's data.
+  private static VolumeJobType method(VolumeJob job) {
+    return job.getStandbyId().isEmpty() ? job.getType() : StandbyTargets.TYPE;
   }
 
   /// Whether the job gives its volumes to a node that did not have them.
@@ -255,7 +288,7 @@ public final class VolumeJobRules {
       }
     }
     var target = state.node(job.getTargetNodeId());
-    var refusal = target == null ? "it was removed" : targets.refusal(group, target, job.getType());
+    var refusal = target == null ? "it was removed" : targets.refusal(group, target, method(job));
     return refusal == null
         ? null
         : "node %s can't take %s: %s"

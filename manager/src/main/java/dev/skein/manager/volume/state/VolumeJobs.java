@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.state;
 
+import dev.skein.model.StandbySettings;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
@@ -50,11 +51,12 @@ public final class VolumeJobs {
 
   /// Whether the job has a phase STOPPING, or is a migration.
   public static boolean stopsTasks(VolumeJob job) {
-    return job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
-        || job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP;
+    return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP
+        ? job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP
+        : !StandbySettings.isStandby(job);
   }
 
-  /// Returns the unfinished jobs, oldest first. Finished jobs add no cost.
+  /// Returns the unfinished jobs except for standbys, oldest first. Finished jobs add no cost.
   public static List<VolumeJob> unfinished(ClusterState state) {
     return claiming(state).filter(job -> !isFinished(job)).toList();
   }
@@ -185,13 +187,14 @@ public final class VolumeJobs {
                   "migration of " + ServiceStates.replicaName(state, job.getTaskId());
               case VOLUME_JOB_TYPE_BACKUP -> "backup of volume " + volumes;
               case VOLUME_JOB_TYPE_STANDBY -> "standby of volume " + volumes;
-              case VOLUME_JOB_TYPE_RESTORE -> "restore of volume " + volumes;
+              case VOLUME_JOB_TYPE_RESTORE ->
+                  (StandbySettings.isFailover(job) ? "failover" : "restore") + " of volume " + volumes;
               case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED ->
                   "move of volume " + volumes;
             },
             job.getTargetNodeId().isEmpty()
                 ? ""
-                : " to node " + nodeName(state, job.getTargetNodeId()),
+                : (StandbySettings.isStandby(job) ? " on node " : " to node ") + nodeName(state, job.getTargetNodeId()),
             job.getId());
   }
 }

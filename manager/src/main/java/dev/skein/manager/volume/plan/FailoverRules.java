@@ -1,30 +1,31 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.model.StandbySettings;
-import dev.skein.manager.volume.state.VolumeClaimHolders;
-import dev.skein.model.TaskStates;
-import java.time.Duration;
-import dev.skein.state.Kinds;
 import com.google.protobuf.Timestamp;
-import java.time.temporal.ChronoUnit;
-import org.jspecify.annotations.Nullable;
-import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.proto.v1.VolumeJobPhase;
-import dev.skein.state.ChangeSets;
-import dev.skein.model.Times;
-import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.manager.rpc.Rejection;
-import dev.skein.state.ClusterState;
-import java.util.List;
-import dev.skein.model.NodeStates;
-import java.util.Collections;
-import java.time.Instant;
 import dev.skein.manager.plan.RecordedWait;
-import java.util.ArrayList;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
-import dev.skein.proto.v1.VolumeJob;
-import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.NodeStates;
+import dev.skein.model.StandbySettings;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
 /// Decides whether a volume may fail over to its standby, and whether the leader begins that by
 /// itself. The lease keeps a failover safe, so no time here does. Pure.
 public final class FailoverRules {
@@ -40,7 +41,7 @@ public final class FailoverRules {
   /// A failover that may begin.
   ///
   /// @param abandoned the lost owner's other jobs, as failed. They must be stored no later than the
-  ///     failover
+  ///   failover
   public record Failover(VolumeJob job, List<VolumeJob> abandoned) {}
 
   /// Returns the failover of a node's volume, without its id.

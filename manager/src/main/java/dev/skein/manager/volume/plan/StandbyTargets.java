@@ -1,20 +1,21 @@
 package dev.skein.manager.volume.plan;
 
-import java.util.Comparator;
-import java.util.HashMap;
-import dev.skein.proto.v1.Node;
-import org.jspecify.annotations.Nullable;
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.state.ClusterState;
 import dev.skein.model.NodeStates;
-import java.util.Map;
-import dev.skein.manager.node.NodeNames;
-import java.util.List;
-import dev.skein.manager.upgrade.state.Reboots;
-import java.util.stream.Collectors;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.VolumeJobType;
-import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.state.ClusterState;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
 /// Decides which nodes may hold the standby of a group: those that could run its replicas now. A
 /// standby reserves nothing there. Made for one state; owned by one thread.
 public final class StandbyTargets {
@@ -78,7 +79,8 @@ public final class StandbyTargets {
 
   private @Nullable String obstacle(VolumeGroup group) {
     var owner = state.node(group.nodeId());
-    var lack = owner == null || NodeStates.isDown(owner) ? "it is down" : MoveTargets.lack(owner, TYPE);
+    var lack =
+        owner == null || NodeStates.isDown(owner) ? "it is down" : MoveTargets.lack(owner, TYPE);
     if (lack != null) {
       return "node %s has the volume, but %s"
           .formatted(VolumeJobs.nodeName(state, group.nodeId()), lack);

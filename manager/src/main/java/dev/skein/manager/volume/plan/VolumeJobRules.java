@@ -1,7 +1,5 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.model.StandbySettings;
-import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServiceStates;
@@ -9,9 +7,11 @@ import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
@@ -54,7 +54,7 @@ public final class VolumeJobRules {
   /// A new job, to be created in the state.
   ///
   /// @param draft has the id, the type, the target and the settings. A restore may name its own
-  ///     volumes and claims; otherwise the job gets those of the group
+  ///   volumes and claims; otherwise the job gets those of the group
   /// @param group on the source. For a restore without a source, on the node with the empty id
   /// @throws Rejection with a sentence for users
   public VolumeJob begin(VolumeJob.Builder draft, VolumeGroup group) throws Rejection {

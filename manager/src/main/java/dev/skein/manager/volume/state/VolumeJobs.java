@@ -1,11 +1,11 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.model.StandbySettings;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupConsistency;
@@ -188,13 +188,16 @@ public final class VolumeJobs {
               case VOLUME_JOB_TYPE_BACKUP -> "backup of volume " + volumes;
               case VOLUME_JOB_TYPE_STANDBY -> "standby of volume " + volumes;
               case VOLUME_JOB_TYPE_RESTORE ->
-                  (StandbySettings.isFailover(job) ? "failover" : "restore") + " of volume " + volumes;
+                  (StandbySettings.isFailover(job) ? "failover" : "restore")
+                      + " of volume "
+                      + volumes;
               case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED ->
                   "move of volume " + volumes;
             },
             job.getTargetNodeId().isEmpty()
                 ? ""
-                : (StandbySettings.isStandby(job) ? " on node " : " to node ") + nodeName(state, job.getTargetNodeId()),
+                : (StandbySettings.isStandby(job) ? " on node " : " to node ")
+                    + nodeName(state, job.getTargetNodeId()),
             job.getId());
   }
 }

@@ -1,22 +1,23 @@
 package dev.skein.manager.volume.state;
 
-import java.util.Comparator;
-import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.model.StandbySettings;
-import dev.skein.proto.v1.Node;
-import org.jspecify.annotations.Nullable;
-import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.VolumeClaim;
-import java.util.Collections;
-import java.time.Instant;
-import java.util.ArrayList;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.UniqueClaims;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BinaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /// Queries about the standbys of volumes. [VolumeJobs#unfinished] does not list them. The queries
 /// that need the scheduler's rules are in `StandbyTargets` and `FailoverRules`. Pure.

@@ -118,6 +118,10 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerD
           // A backup would freeze or stop the volume's other users, and delete their snapshots.
           throw denials.adminOnly("backups of the shared volume " + mount.getSource());
         }
+        if (spec.hasStandby()) {
+          // A standby would freeze those users too, and a failover would lose their writes.
+          throw denials.adminOnly("standbys of the shared volume " + mount.getSource());
+        }
       }
     }
     for (var image : images(spec)) {

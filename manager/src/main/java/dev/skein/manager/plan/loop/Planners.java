@@ -26,6 +26,7 @@ import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeClaimPlanner;
 import dev.skein.manager.volume.plan.VolumeJobPlanner;
 import dev.skein.manager.volume.plan.VolumeJobReaper;
+import dev.skein.manager.volume.plan.VolumeStandbyPlanner;
 import dev.skein.model.FeatureLevels;
 import dev.skein.state.IdSource;
 import java.util.List;
@@ -47,6 +48,7 @@ public final class Planners {
         new StandbyPlanner(),
         new VolumeJobPlanner(tasks, claims),
         claims,
+        new VolumeStandbyPlanner(ids),
         new VolumeJobReaper(),
         new CaRotationPlanner(),
         new TunnelPlanner(),

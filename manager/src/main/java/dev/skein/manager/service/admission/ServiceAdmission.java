@@ -22,6 +22,7 @@ import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.manager.vm.admission.VmImageRules;
+import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.ComposeOnlyFields;
@@ -204,6 +205,7 @@ public final class ServiceAdmission {
     warnings.addAll(
         RouteRules.warnings(state, spec, ServiceNetworkRules.isOnHost(spec.getTaskTemplate())));
     warnings.addAll(VolumeBackupRules.check(state, spec));
+    warnings.addAll(StandbyRules.warnings(state, spec));
     warnings.addAll(PortOptionRules.warnings(state, spec.getEndpointSpec().getPortsList()));
     return warnings;
   }

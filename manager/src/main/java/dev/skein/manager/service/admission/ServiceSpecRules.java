@@ -11,6 +11,7 @@ import dev.skein.manager.service.cron.CronException;
 import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.TemplateExpander;
+import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -67,6 +68,9 @@ final class ServiceSpecRules {
     }
     if (spec.hasVolumeBackup()) {
       VolumeBackupRules.check(spec);
+    }
+    if (spec.hasStandby()) {
+      StandbyRules.check(spec);
     }
   }
 

@@ -8,6 +8,7 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Feature;
@@ -87,6 +88,7 @@ public final class StandbyPlanner implements Planner {
             .get(task.getSlot());
     return (home == null || home.node().getId().equals(task.getNodeId()))
         && state.objects(Kinds.VOLUME_JOB).values().stream()
+            .filter(job -> !StandbySettings.isStandby(job))
             .filter(job -> !VolumeJobs.isFinished(job) || mayHaveMovedDataSince(job, successor))
             .noneMatch(
                 job ->

@@ -147,7 +147,7 @@ public final class FailoverRules {
   }
 
   /// Returns why the decision is left to a user.
-  private static @Nullable String restraint(ClusterState state, VolumeJob standby) {
+  static @Nullable String restraint(ClusterState state, VolumeJob standby) {
     var settings = standby.getStandby();
     var nodeId = standby.getSourceNodeId();
     if (!settings.getFailover()) {

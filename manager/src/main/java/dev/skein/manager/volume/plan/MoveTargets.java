@@ -149,13 +149,14 @@ public final class MoveTargets {
         : null;
   }
 
-  /// A standby lies beside such a volume unharmed, but could never take its place.
-  private static @Nullable String namesake(VolumeGroup group, Node node) {
-    var names = node.getDescription().getVolumes();
-    return Stream.concat(names.getWithDataList().stream(), names.getWithoutDataList().stream())
-        .filter(group.volumes()::contains)
+  /// A standby's copy displaces a volume that no task uses, but a stopped replica still needs its
+  /// own.
+  private @Nullable String namesake(VolumeGroup group, Node node) {
+    return VolumeGroup.of(state, node.getId(), group.volumes()).claims().stream()
+        .filter(claim -> state.serviceByName(claim.getService()) != null)
         .findFirst()
-        .map(name -> "it has another volume named " + name)
+        .map(
+            claim -> "service %s has a volume of the same name there".formatted(claim.getService()))
         .orElse(null);
   }
 

@@ -22,8 +22,10 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.Defaults;
 import dev.skein.model.NodeStates;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Task;
@@ -54,6 +56,9 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
 
   /// A backup may have all of its work left when the tasks have stopped.
   static final Duration BACKUP_PATIENCE = Duration.ofHours(6);
+
+  /// The target of a failover may still have to write a large round into its copy.
+  static final Duration FAILOVER_PATIENCE = Duration.ofMinutes(30);
 
   /// The last pass may copy everything again, and read it on both nodes.
   private static final int FINISHING_PER_COPYING = 3;
@@ -93,10 +98,15 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       var target = heir(job, job.getTargetNodeId());
       if (!source.equals(job.getSourceNodeId()) || !target.equals(job.getTargetNodeId())) {
         var passed = job.toBuilder().setSourceNodeId(source).setTargetNodeId(target).build();
-        plan.update(
-            VolumeJobs.isBeforeSwitch(job)
-                ? VolumeJobs.failed(passed, "a node has left the swarm and joined again", now)
-                : passed);
+        var reason = "a node has left the swarm and joined again";
+        if (!VolumeJobs.isBeforeSwitch(job)) {
+          plan.update(passed);
+        } else if (StandbySettings.isStandby(job)) {
+          var ended = VolumeStandbys.ended(state, job, reason, now).toBuilder();
+          plan.update(ended.setSourceNodeId(source).setTargetNodeId(target).build());
+        } else {
+          fail(passed, reason);
+        }
         isOver = true;
       }
     }
@@ -135,8 +145,14 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
     /// Returns why the job can't go on with its nodes, or null if it can, or may wait for them.
     private @Nullable String loss(VolumeJob job) {
       if (job.getSourceLost() && isReady(job.getSourceNodeId())) {
-        return "node %s is back, and its data is newer than the backup"
-            .formatted(VolumeJobs.nodeName(state, job.getSourceNodeId()));
+        return "node %s is back, and its data is newer than the %s"
+            .formatted(
+                VolumeJobs.nodeName(state, job.getSourceNodeId()),
+                StandbySettings.isFailover(job) ? "standby" : "backup");
+      }
+      var standby = state.objects(Kinds.VOLUME_JOB).get(job.getStandbyId());
+      if (!job.getStandbyId().isEmpty() && (standby == null || VolumeJobs.isFinished(standby))) {
+        return "its standby has ended";
       }
       var isCopying = job.getPhase() == VOLUME_JOB_PHASE_COPYING;
       // While the tasks are stopped, the source can run them again without the target.
@@ -163,6 +179,11 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
     }
 
     private void copying(VolumeJob job) {
+      if (StandbySettings.isFailover(job)
+          && isPast(Times.instant(job.getPhaseSince()), FAILOVER_PATIENCE)) {
+        fail(job, "the standby's node did not take over in time");
+        return;
+      }
       if (!isThrough(job)) {
         return;
       }
@@ -311,6 +332,15 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         }
       }
       isOver |= claims.give(state, job.getClaimsList(), target, plan);
+      // A failover to one of these standbys would undo the job. Its own is needed until it is
+      // placed.
+      for (var standby : VolumeStandbys.of(state, job.getSourceNodeId(), job.getVolumesList())) {
+        if (isThrough(job) || !standby.getId().equals(job.getStandbyId())) {
+          var reason = "ended by " + VolumeJobs.describe(state, job);
+          plan.update(VolumeStandbys.ended(state, standby, reason, now));
+          isOver = true;
+        }
+      }
       if (isOver) {
         return;
       }

@@ -7,6 +7,7 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
@@ -23,7 +24,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /// Removes finished jobs. A job stays while one of its nodes has work in it. So do the latest
-/// backup and the latest successful backup of each volume, which say when the next one is due.
+/// backup and the latest successful backup of each volume, which say when the next one is due. A
+/// failover stays for a whole day, and a failed one while its outage lasts, so that a cancel holds.
 public final class VolumeJobReaper implements Planner {
   /// How long other jobs are kept, and how many.
   static final Duration HISTORY = Duration.ofDays(1);
@@ -62,11 +64,13 @@ public final class VolumeJobReaper implements Planner {
       var isLatest = tried.addAll(subjects);
       isLatest |= job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE && saved.addAll(subjects);
       var isUsed = subjects.stream().anyMatch(subject -> isUsed(state, subject));
-      if (isAwaited(state, job) || (isLatest && (isUsed || ++unused <= UNUSED_MAX))) {
+      if (isAwaited(state, job)
+          || FailoverRules.isFailureOfOutage(state, job)
+          || (isLatest && (isUsed || ++unused <= UNUSED_MAX))) {
         continue;
       }
       var end = new RecordedWait(Times.instant(job.getPhaseSince()), HISTORY).end(now);
-      if (++history <= HISTORY_MAX && now.isBefore(end)) {
+      if ((StandbySettings.isFailover(job) || ++history <= HISTORY_MAX) && now.isBefore(end)) {
         plan.wake(new DirtyKey.OfVolumeJobs(), end);
       } else {
         plan.remove(job);

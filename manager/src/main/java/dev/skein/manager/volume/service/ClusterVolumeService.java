@@ -26,6 +26,7 @@ import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.ClusterVolumesGrpc;
 import dev.skein.proto.v1.DiscardVolumeRequest;
+import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.Node;
@@ -145,6 +146,25 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
         .addJobs(VolumeJobViews.of(state, job))
         .addAllWarnings(MoveRules.warnings(job, name))
         .addAllWarnings(DiskWarnings.ofJob(state, job))
+        .build();
+  }
+
+  @Override
+  public void failover(FailoverVolumeRequest request, StreamObserver<VolumeJobList> caller) {
+    UnaryResponse.to(caller, () -> failover(request));
+  }
+
+  private VolumeJobList failover(FailoverVolumeRequest request)
+      throws StatusException, InterruptedException {
+    Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
+    var state = read();
+    var failover = new FailoverAdmission(request, ids.next(), clock.instant());
+    var decided =
+        request.getDryRun() ? failover.decide(state) : mutations.commit(failover).admitted();
+    var job = decided.changes().getLast().getCreate().getVolumeJob();
+    return VolumeJobList.newBuilder()
+        .addJobs(VolumeJobViews.of(state, job))
+        .addAllWarnings(decided.warnings())
         .build();
   }
 

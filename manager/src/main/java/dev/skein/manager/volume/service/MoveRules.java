@@ -16,6 +16,7 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -88,6 +89,10 @@ final class MoveRules {
       }
       bytes += volume.getBytes();
       files += volume.getFiles();
+    }
+    var standby = state.objects(Kinds.VOLUME_JOB).get(job.getStandbyId());
+    if (standby != null && standby.hasRound()) {
+      return bytes;
     }
     var coming =
         VolumeJobs.unfinished(state).stream()

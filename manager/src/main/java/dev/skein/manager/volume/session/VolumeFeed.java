@@ -12,7 +12,9 @@ import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -125,9 +127,9 @@ public final class VolumeFeed implements NodeFeed {
     state = commit.after();
     for (var change : commit.changes()) {
       var job = change.of(Kinds.VOLUME_JOB);
-      if (job != null) {
+      if (job != null && !VolumeStandbys.isFurtherRound(job)) {
         index(job.before(), job.after());
-      } else if (!change.is(Kinds.TASK)) {
+      } else if (job == null && !change.is(Kinds.TASK)) {
         // Orders hold the nodes' addresses, and repositories with their secrets.
         dirty.addAll(jobsOf.keySet());
       }
@@ -175,7 +177,7 @@ public final class VolumeFeed implements NodeFeed {
         || !VolumeJobs.hasWork(job, nodeId)) {
       return;
     }
-    var report = VolumeReportSanitizer.report(told, job, runsRestic(job, nodeId));
+    var report = VolumeReportSanitizer.report(told, job, nodeId, runsRestic(job, nodeId));
     if (!report.equals(known.target) && !report.equals(known.source)) {
       stallsAt.replace(job.getId(), null);
     }
@@ -267,14 +269,19 @@ public final class VolumeFeed implements NodeFeed {
   }
 
   private VolumeOrder.Builder order(VolumeJob job, String nodeId) {
-    var order = VolumeOrder.newBuilder().setJob(job);
+    // The nodes know a standby's rounds, and would otherwise get new orders after each.
+    var isStandby = StandbySettings.isStandby(job);
+    var order =
+        VolumeOrder.newBuilder().setJob(isStandby ? VolumeStandbys.withoutRounds(job) : job);
     order.setRestartsEarly(FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE);
     var source = state.node(job.getSourceNodeId());
     order.setSourceName(VolumeJobs.nodeName(state, job.getSourceNodeId()));
     order.setTargetName(VolumeJobs.nodeName(state, job.getTargetNodeId()));
     if (source != null
         && nodeId.equals(job.getTargetNodeId())
-        && (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE || Migrations.is(job))) {
+        && (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
+            || isStandby
+            || Migrations.is(job))) {
       order.setSourceAddr(source.getStatus().getAddr());
       order.setSourcePort(Objects.requireNonNull(heard.get(job.getId())).port);
     }
@@ -311,6 +318,7 @@ public final class VolumeFeed implements NodeFeed {
                   || phase == VOLUME_JOB_PHASE_DONE);
       case VOLUME_JOB_TYPE_RESTORE ->
           nodeId.equals(job.getTargetNodeId())
+              && !StandbySettings.isFailover(job)
               && job.getTargetDone() != phase
               && phase == VOLUME_JOB_PHASE_COPYING;
       default -> false;

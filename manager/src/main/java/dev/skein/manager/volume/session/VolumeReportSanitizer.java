@@ -1,15 +1,16 @@
 package dev.skein.manager.volume.session;
 
+import com.google.protobuf.Duration;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.Mounts;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;
-import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -42,7 +43,7 @@ public final class VolumeReportSanitizer {
   }
 
   /// Returns the report with only the fields that its node may set for the job.
-  static VolumeReport report(VolumeReport told, VolumeJob job, boolean runsRestic) {
+  static VolumeReport report(VolumeReport told, VolumeJob job, String nodeId, boolean runsRestic) {
     var intake = new ReportSanitizer();
     var taken =
         VolumeReport.newBuilder()
@@ -62,9 +63,12 @@ public final class VolumeReportSanitizer {
       taken.addAllTaskPorts(intake.ports(told.getTaskPortsList()));
     }
     if (Migrations.is(job) && told.hasPause()) {
-      var seconds = Math.clamp(told.getPause().getSeconds(), 0, Integer.MAX_VALUE);
-      var nanos = Math.max(0, told.getPause().getNanos());
-      taken.setPause(Times.proto(Duration.ofSeconds(seconds, nanos)));
+      taken.setPause(length(told.getPause()));
+    }
+    if (told.getRound().getNumber() > 0
+        && nodeId.equals(job.getTargetNodeId())
+        && (StandbySettings.isStandby(job) || StandbySettings.isFailover(job))) {
+      addRound(intake, told, taken);
     }
     if (progress.hasFrozen()) {
       taken.getProgressBuilder().setFrozen(progress.getFrozen());
@@ -77,6 +81,30 @@ public final class VolumeReportSanitizer {
       job.getSnapshotsList().forEach(wanted -> taken.addSnapshots(made(intake, wanted, told)));
     }
     return taken.build();
+  }
+
+  /// The owner's clock alone can't date a round, so a round without an age has no instant.
+  private static void addRound(
+      ReportSanitizer intake, VolumeReport told, VolumeReport.Builder taken) {
+    var round = told.getRound();
+    taken
+        .getRoundBuilder()
+        .setNumber(round.getNumber())
+        .setFreeze(length(round.getFreeze()))
+        .setTook(length(round.getTook()))
+        .setSentBytes(intake.amount("size", round.getSentBytes()));
+    if (told.hasRoundAge()) {
+      taken.setRoundAge(length(told.getRoundAge()));
+      if (ReportSanitizer.isTime(round.getInstant())) {
+        taken.getRoundBuilder().setInstant(Times.timestamp(Times.instant(round.getInstant())));
+      }
+    }
+  }
+
+  private static Duration length(Duration told) {
+    var seconds = Math.clamp(told.getSeconds(), 0, Integer.MAX_VALUE);
+    var nanos = Math.clamp(told.getNanos(), 0, 999_999_999);
+    return Duration.newBuilder().setSeconds(seconds).setNanos(nanos).build();
   }
 
   /// The job names the snapshot's owner, which the retention goes by. The node adds the id and

@@ -5,6 +5,7 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.BackupSettings;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Feature;
@@ -56,7 +57,7 @@ final class VolumeReportWriter {
   }
 
   private static boolean isResult(VolumeReport report) {
-    return report.getDone() || !report.getError().isEmpty();
+    return report.getDone() || !report.getError().isEmpty() || report.hasRound();
   }
 
   /// Marks the tasks of a backup as frozen, or removes their marks.
@@ -84,6 +85,7 @@ final class VolumeReportWriter {
   void propose(ClusterState state, FeedOutput output, Instant now) {
     for (var id : List.copyOf(writes.keySet())) {
       var write = Objects.requireNonNull(writes.get(id));
+      write.reports.replaceAll((_, report) -> RoundReports.dated(report, now));
       var job = state.objects(Kinds.VOLUME_JOB).get(id);
       var changes = job == null ? List.<Change>of() : changes(state, job, write.reports, now);
       if (job != null && changes.isEmpty()) {
@@ -166,18 +168,24 @@ final class VolumeReportWriter {
         known.isEmpty() || report.getResticId().isEmpty() || known.equals(report.getResticId())
             ? report.getError()
             : "it finds another repository at the URL than the first node that used it";
+    var message = "node %s: %s".formatted(VolumeJobs.nodeName(state, nodeId), error);
+    if (StandbySettings.isStandby(job) && !VolumeJobs.isFinished(job)) {
+      var standby = RoundReports.withRound(job, report, now);
+      return error.isEmpty() ? standby : standby.toBuilder().setMessage(message).build();
+    }
     if (!error.isEmpty()) {
-      var message = "node %s: %s".formatted(VolumeJobs.nodeName(state, nodeId), error);
       return VolumeJobs.isBeforeSwitch(job) ? VolumeJobs.failed(job, message, now) : job;
     }
     if (report.getCopied()) {
       return job.toBuilder().setUploading(true).build();
     }
     // The results count once, or two nodes would overwrite each other's results for ever.
-    if (phase == (isTarget ? job.getTargetDone() : job.getSourceDone())) {
+    if (!report.getDone() || phase == (isTarget ? job.getTargetDone() : job.getSourceDone())) {
       return job;
     }
-    var next = job.toBuilder();
+    var next =
+        (StandbySettings.isFailover(job) ? RoundReports.withRound(job, report, now) : job)
+            .toBuilder();
     next.setSourceDone(isSource ? phase : job.getSourceDone());
     next.setTargetDone(isTarget ? phase : job.getTargetDone());
     if (report.getBytes() > 0) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.state;
 
+import dev.skein.model.NodeStates;
 import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
@@ -9,6 +10,7 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
 import dev.skein.state.UniqueClaims;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -126,6 +128,36 @@ public final class VolumeStandbys {
                 .thenComparing(job -> !VolumeJobs.isLost(state, job.getTargetNodeId()))
                 .thenComparing(job -> job.getRound().getInstant(), Times::compare))
         .orElse(null);
+  }
+
+  /// Returns the complete standby to whose node any drain moves these volumes, or null. Only
+  /// replicas with automatic failover leave their node without being asked to.
+  public static @Nullable VolumeJob refuge(
+      ClusterState state, String nodeId, List<String> volumes) {
+    return of(state, nodeId, volumes).stream()
+        .filter(standby -> standby.hasRound() && standby.getStandby().getFailover())
+        .filter(
+            standby -> {
+              var node = state.node(standby.getTargetNodeId());
+              return node != null && !NodeStates.isDown(node) && NodeStates.isActive(node);
+            })
+        .findFirst()
+        .orElse(null);
+  }
+
+  /// Whether the change only records how a standby's rounds go, other than that its first is
+  /// complete. Neither the planners nor the nodes act on that.
+  public static boolean isFurtherRound(ObjectChange<?> change) {
+    return change.before() instanceof VolumeJob before
+        && change.after() instanceof VolumeJob after
+        && StandbySettings.isStandby(after)
+        && before.hasRound() == after.hasRound()
+        && withoutRounds(before).equals(withoutRounds(after));
+  }
+
+  /// Returns a standby without the fields that its rounds change.
+  public static VolumeJob withoutRounds(VolumeJob standby) {
+    return standby.toBuilder().clearRound().clearMessage().clearVersion().clearUpdatedAt().build();
   }
 
   /// Returns the standby as ended. While the owner is lost, its copy may be the only one, and does

@@ -1,0 +1,115 @@
+package dev.skein.manager.volume.admission;
+
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.Defaults;
+import dev.skein.model.GoDuration;
+import dev.skein.model.Mode;
+import dev.skein.model.StandbySettings;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Validates a service's setting for standbys.
+public final class StandbyRules {
+  private static final Duration SECOND = Duration.ofSeconds(1);
+  private static final Duration DAY = Duration.ofDays(1);
+
+  private StandbyRules() {}
+
+  /// Checks the rules that need no cluster state.
+  public static void check(ServiceSpec spec) throws Rejection {
+    var obstacle = obstacle(spec);
+    if (obstacle != null) {
+      throw Rejection.invalid(
+          "service %s can't have a standby, because %s: leave the setting out, or remove it with"
+              + " \"skein service update --standby=false\"",
+          spec.getName(), obstacle);
+    }
+    var given = spec.getStandby();
+    if (given.hasEvery()) {
+      checkRange("interval", given.getEvery(), SECOND, DAY);
+    }
+    var settings = StandbySettings.withDefaults(given);
+    checkRange("delay of the failover", settings.getFailoverAfter(), Duration.ZERO, DAY);
+    checkRange(
+        "freeze limit", settings.getFreezeLimit(), Duration.ofMillis(10), Duration.ofMinutes(10));
+    // A standby is one interval old just before each round.
+    checkRange(
+        "maximum age",
+        settings.getMaxAge(),
+        Times.duration(settings.getEvery()),
+        Duration.ofDays(365));
+  }
+
+  private static void checkRange(
+      String what, com.google.protobuf.Duration given, Duration min, Duration max)
+      throws Rejection {
+    var isAbsurd = given.getSeconds() < 0 || given.getSeconds() > max.toSeconds();
+    if (isAbsurd
+        || Times.duration(given).compareTo(min) < 0
+        || Times.duration(given).compareTo(max) > 0) {
+      throw Rejection.invalid(
+          "the standby's %s must be from %s to %s",
+          what, GoDuration.format(min.toNanos()), GoDuration.format(max.toNanos()));
+    }
+  }
+
+  private static @Nullable String obstacle(ServiceSpec spec) {
+    var mode = Mode.of(spec);
+    var mounts = spec.getTaskTemplate().getContainerSpec().getMountsList();
+    var volumes = VolumeLocator.volumesOf(spec.getTaskTemplate());
+    if (mode.isJob()) {
+      return "it is a job";
+    } else if (mode.isPerNode()) {
+      return "it is global, so each of its tasks belongs to its node";
+    } else if (spec.getVolumeRoaming()) {
+      return "a roaming replica starts on another node without its data";
+    } else if (volumes.isEmpty()) {
+      return "it mounts no named volume of its node, and keeps no disk";
+    }
+    for (var mount : mounts) {
+      var source = mount.getSource();
+      if (!volumes.contains(source)) {
+        continue;
+      }
+      if (mount.getVolumeOptions().getDriverConfig().getOptionsCount() > 0) {
+        return "its volume %s has driver options, so its files are not Skein's to copy"
+            .formatted(source);
+      }
+      if (source.contains("{{") && source.contains(".Node")) {
+        return "its volume %s would have another name on another node".formatted(source);
+      }
+    }
+    return null;
+  }
+
+  /// Names what would keep a failover from happening, or from bringing all data.
+  public static List<String> warnings(ClusterState state, ServiceSpec spec) {
+    var warnings = new ArrayList<String>();
+    if (!spec.hasStandby()) {
+      return warnings;
+    }
+    if (state.nodes().size() < 2) {
+      warnings.add("%s gets no standby until another node joins".formatted(spec.getName()));
+    } else if (Reboots.hasNoSpareManager(state)) {
+      warnings.add(
+          ("the cluster has fewer than three managers, so %s can't fail over while one of them is"
+                  + " down, and its tasks are frozen if that manager holds their standby")
+              .formatted(spec.getName()));
+    }
+    if (Defaults.updateOrder(spec.getUpdateConfig()) == UpdateOrder.UPDATE_ORDER_START_FIRST) {
+      warnings.add(
+          ("%s is updated start-first, so two tasks use its volumes at once, and its standby may"
+                  + " copy what neither can read: use stop-first")
+              .formatted(spec.getName()));
+    }
+    return warnings;
+  }
+}

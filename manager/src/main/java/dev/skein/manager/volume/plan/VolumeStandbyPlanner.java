@@ -1,0 +1,229 @@
+package dev.skein.manager.volume.plan;
+
+import com.google.protobuf.Timestamp;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.NodeStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.StandbyConfig;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+
+/// Gives each group that wants a standby exactly one, and begins the automatic failovers. A standby
+/// on a node that no longer suits it stays until its successor is complete. The standbys whose data
+/// a job moves or replaces are ended by [VolumeJobPlanner], at the switch.
+public final class VolumeStandbyPlanner implements Planner {
+  /// How long a standby's node may be down or drained before a full copy to another node begins.
+  static final Duration ABSENCE_MAX = Duration.ofMinutes(5);
+
+  /// Any task may take or free room on a standby's node. Such changes are examined together.
+  static final Duration LOOK_AGAIN = Duration.ofSeconds(30);
+
+  /// How often a failover that has to wait is checked.
+  private static final Duration RETRY = Duration.ofSeconds(2);
+
+  private static final DirtyKey KEY = new DirtyKey.OfVolumeJobs();
+
+  private final IdSource ids;
+
+  // The ids of the services with the setting. This index is derived from the state.
+  private final Set<String> services = new HashSet<>();
+
+  /// @param ids creates the ids of jobs
+  public VolumeStandbyPlanner(IdSource ids) {
+    this.ids = ids;
+  }
+
+  @Override
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
+    var isDue = dirty.volumeJobs() || dirty.cluster() || !dirty.nodes().isEmpty();
+    for (var id : dirty.services()) {
+      isDue |= services.remove(id);
+      var service = state.service(id);
+      if (service != null && service.getSpec().hasStandby()) {
+        services.add(id);
+        isDue = true;
+      }
+    }
+    var plan = Plan.builder();
+    if (isDue && !(services.isEmpty() && VolumeStandbys.all(state).isEmpty())) {
+      new Round(state, now, plan).look();
+    } else if (!services.isEmpty() && !dirty.tasks().isEmpty()) {
+      plan.wake(KEY, now.plus(LOOK_AGAIN));
+    }
+    return plan.build();
+  }
+
+  private final class Round {
+    private final ClusterState state;
+    private final Instant now;
+    private final Plan.Builder plan;
+    private final StandbyTargets targets;
+    // Whether a failover has begun. It takes room on its target, and its commit triggers the next
+    // round.
+    private boolean hasFailedOver;
+
+    Round(ClusterState state, Instant now, Plan.Builder plan) {
+      this.state = state;
+      this.now = now;
+      this.plan = plan;
+      this.targets = new StandbyTargets(state);
+    }
+
+    void look() {
+      var unmatched = new LinkedHashSet<>(VolumeStandbys.all(state));
+      for (var node : VolumeClaimHolders.of(state)) {
+        for (var wanted : VolumeStandbys.wantedOn(state, node)) {
+          // A standby whose volumes have parted is in several groups, and is planned with the
+          // first.
+          var standbys = VolumeStandbys.of(state, node.getId(), wanted.group().volumes());
+          if (unmatched.containsAll(standbys)) {
+            standbys.forEach(unmatched::remove);
+            look(wanted.group(), wanted.settings(), standbys);
+          }
+        }
+      }
+      for (var standby : unmatched) {
+        if (!isTaken(standby)) {
+          var owner = name(standby.getSourceNodeId());
+          end(standby, "no replica on node %s asks for it any more".formatted(owner));
+        }
+      }
+    }
+
+    private void look(VolumeGroup group, StandbyConfig settings, List<VolumeJob> standbys) {
+      var outdated = standbys.stream().filter(it -> !it.getStandby().equals(settings)).toList();
+      if (!outdated.isEmpty()) {
+        outdated.forEach(it -> plan.update(it.toBuilder().setStandby(settings).build()));
+      } else if (VolumeJobs.isLost(state, group.nodeId())) {
+        if (settings.getFailover() && !standbys.isEmpty()) {
+          failOver(group.nodeId(), standbys.getFirst().getVolumes(0));
+        }
+      } else if (isSettled(group) && standbys.stream().noneMatch(this::isTaken)) {
+        var others =
+            standbys.stream().filter(it -> !it.getVolumesList().equals(group.volumes())).toList();
+        others.forEach(standby -> end(standby, "the replicas use other volumes now"));
+        if (others.isEmpty()) {
+          keepOne(group, settings, standbys);
+        }
+      }
+    }
+
+    /// Whether the group's volumes exist, and no job is about to move or replace them.
+    private boolean isSettled(VolumeGroup group) {
+      var job = VolumeJobs.of(state, group.nodeId(), group.volumes());
+      return (job == null || job.getTargetNodeId().isEmpty())
+          && VolumeStandbys.isClaimed(state, group);
+    }
+
+    /// Whether a move or a failover needs the standby's copy, until it has put that in place.
+    private boolean isTaken(VolumeJob standby) {
+      var job = VolumeJobs.of(state, standby.getTargetNodeId(), standby.getVolumesList());
+      return job != null && job.getStandbyId().equals(standby.getId());
+    }
+
+    private void keepOne(VolumeGroup group, StandbyConfig settings, List<VolumeJob> standbys) {
+      var kept =
+          standbys.stream()
+              .filter(standby -> suits(group, standby.getTargetNodeId()))
+              .max(Comparator.comparing(VolumeJob::hasRound))
+              .orElse(null);
+      for (var standby : standbys) {
+        if (state.node(standby.getTargetNodeId()) == null) {
+          end(standby, "its node was removed");
+        } else if (kept != null
+            && !kept.equals(standby)
+            && (kept.hasRound() || !standby.hasRound())) {
+          end(standby, "node %s has the standby now".formatted(name(kept.getTargetNodeId())));
+        }
+      }
+      var target = kept == null ? targets.best(group) : null;
+      if (target != null) {
+        targets.count(target.getId());
+        var standby =
+            VolumeJob.newBuilder()
+                .setId(ids.next())
+                .setType(StandbyTargets.TYPE)
+                .setSourceNodeId(group.nodeId())
+                .setTargetNodeId(target.getId())
+                .addAllVolumes(group.volumes())
+                .addAllClaims(group.claims())
+                .setStandby(settings);
+        plan.create(
+            VolumeJobs.entering(standby.build(), VolumeJobPhase.VOLUME_JOB_PHASE_COPYING, now)
+                .build());
+      }
+    }
+
+    /// Whether a standby may stay on the node. A short absence, as for a reboot, does not count.
+    private boolean suits(VolumeGroup group, String nodeId) {
+      var node = state.node(nodeId);
+      if (node == null) {
+        return false;
+      } else if (Reboots.isAtWork(state, nodeId)) {
+        return true;
+      } else if (node.hasDrainStartedAt()) {
+        return isRecent(node.getDrainStartedAt());
+      } else if (!NodeStates.isReady(node) || node.getStatus().getShuttingDown()) {
+        return !NodeStates.isDown(node) || isRecent(node.getStatus().getSince());
+      }
+      return targets.refusal(group, node) == null;
+    }
+
+    private boolean isRecent(Timestamp since) {
+      var end = new RecordedWait(Times.instant(since), ABSENCE_MAX).end(now);
+      if (now.isBefore(end)) {
+        plan.wake(KEY, end);
+      }
+      return now.isBefore(end);
+    }
+
+    /// The owner's other jobs fail first, because a plan's changes may be committed one by one.
+    private void failOver(String nodeId, String volume) {
+      var standby = Objects.requireNonNull(VolumeStandbys.best(state, nodeId, volume));
+      var due = FailoverRules.dueAt(state, standby, now);
+      plan.wake(KEY, now.isBefore(due) ? due : now.plus(RETRY));
+      if (hasFailedOver || now.isBefore(due) || FailoverRules.restraint(state, standby) != null) {
+        return;
+      }
+      try {
+        var failover = FailoverRules.begin(state, nodeId, volume, now);
+        failover.abandoned().forEach(plan::update);
+        if (failover.abandoned().isEmpty()) {
+          plan.create(
+              failover.job().toBuilder().setId(ids.next()).setOrigin(FailoverRules.ORIGIN).build());
+        }
+        hasFailedOver = true;
+      } catch (Rejection _) {
+        // Users get the reason from `FailoverRules.whyNotAutomatic`.
+      }
+    }
+
+    private void end(VolumeJob standby, String reason) {
+      plan.update(VolumeStandbys.ended(state, standby, reason, now));
+    }
+
+    private String name(String nodeId) {
+      return VolumeJobs.nodeName(state, nodeId);
+    }
+  }
+}

@@ -1,0 +1,48 @@
+package dev.skein.manager.volume.session;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeReport;
+import java.time.Duration;
+import java.time.Instant;
+
+/// Records the rounds that a standby's node reports, with instants by the leader's clock. Pure.
+final class RoundReports {
+  /// A report's way to the leader makes its round seem newer than it is. The owner's clock corrects
+  /// that by this much at most, because it may be wrong.
+  private static final Duration DELAY_MAX = Duration.ofSeconds(5);
+
+  private RoundReports() {}
+
+  /// Turns the age of a report that has just arrived into its round's instant.
+  static VolumeReport dated(VolumeReport report, Instant now) {
+    if (!report.hasRoundAge()) {
+      return report;
+    }
+    var byAge = now.minus(Times.duration(report.getRoundAge()));
+    var byOwner = Times.instant(report.getRound().getInstant());
+    var corrects = byOwner.isBefore(byAge) && !byOwner.isBefore(byAge.minus(DELAY_MAX));
+    var dated = report.toBuilder().clearRoundAge();
+    dated.getRoundBuilder().setInstant(Times.timestamp(corrects ? byOwner : byAge));
+    return dated.build();
+  }
+
+  /// Returns the standby or failover with the round of a [#dated] report, if that round is newer. A
+  /// round without an instant is at least as new as the one before, and as the standby itself.
+  static VolumeJob withRound(VolumeJob job, VolumeReport report, Instant now) {
+    if (report.getRound().getNumber() <= job.getRound().getNumber()) {
+      return job;
+    }
+    var round = report.getRound().toBuilder();
+    if (!round.hasInstant()) {
+      var known = Times.instant(job.hasRound() ? job.getRound().getInstant() : job.getCreatedAt());
+      round.setInstant(Times.timestamp(known.isAfter(now) ? now : known));
+    }
+    var next = job.toBuilder().setRound(round).clearMessage();
+    if (job.hasLostAt() && Times.compare(job.getLostAt(), round.getInstant()) < 0) {
+      // The owner was only cut off from the leader, and may have written until its lease ran out.
+      next.setLostAt(Times.timestamp(now));
+    }
+    return next.build();
+  }
+}

@@ -18,6 +18,7 @@ import dev.skein.manager.stack.query.StackProblems;
 import dev.skein.manager.tunnel.query.TunnelProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
 import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.query.StandbyProblems;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMute;
@@ -51,6 +52,7 @@ public final class ProblemFinder {
           StackProblems::of,
           ClusterBackupProblems::of,
           VolumeProblems::of,
+          StandbyProblems::of,
           ImageProblems::of,
           ChannelProblems::of);
 

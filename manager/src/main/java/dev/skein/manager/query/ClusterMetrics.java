@@ -6,9 +6,13 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.NodeStates;
+import dev.skein.model.StandbyText;
 import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupStatus;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.IssuedCertificate;
@@ -17,6 +21,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpgradeState;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
@@ -57,6 +62,9 @@ public final class ClusterMetrics {
     }
     images(metrics, state);
     volumes(metrics, new VolumeBackupStates(state, now).all());
+    VolumeStandbys.all(state).stream()
+        .filter(VolumeJob::hasRound)
+        .forEach(job -> standby(metrics, state, job, now));
     for (var each : RepositoryHealth.all(state, now)) {
       metrics.gauge(
           "skein_repository_check_ok",
@@ -157,6 +165,24 @@ public final class ClusterMetrics {
               "service",
               name);
         });
+  }
+
+  private static void standby(Metrics metrics, ClusterState state, VolumeJob job, Instant now) {
+    var owner = VolumeJobs.nodeName(state, job.getSourceNodeId());
+    var holder = VolumeJobs.nodeName(state, job.getTargetNodeId());
+    for (var volume : job.getVolumesList()) {
+      String[] labels = {"volume", volume, "owner", owner, "standby", holder};
+      metrics.gauge(
+          "skein_volume_standby_age_seconds",
+          "The time since the instant that the volume's standby holds.",
+          StandbyText.age(job, now).toMillis() / 1e3,
+          labels);
+      metrics.gauge(
+          "skein_volume_standby_freeze_seconds",
+          "For how long the standby's last complete round has frozen the tasks.",
+          Times.duration(job.getRound().getFreeze()).toMillis() / 1e3,
+          labels);
+    }
   }
 
   /// An interim certificate counts as none.

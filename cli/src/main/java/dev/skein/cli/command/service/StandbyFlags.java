@@ -2,7 +2,6 @@ package dev.skein.cli.command.service;
 
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
@@ -33,7 +32,9 @@ final class StandbyFlags {
       }
       spec.remove(SETTING);
     } else if (arguments.is("standby") || !given.isEmpty()) {
-      var _ = Json.make(spec, SETTING);
+      if (!(spec.get(SETTING) instanceof JsonObject)) {
+        spec.add(SETTING, new JsonObject());
+      }
       ServiceOptions.STANDBY_OPTIONS.edit(spec, arguments);
     }
   }

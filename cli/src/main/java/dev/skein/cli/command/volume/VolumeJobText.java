@@ -119,7 +119,7 @@ public final class VolumeJobText {
           "Failed over %s from %s to %s."
               .formatted(volumes(status), status.getSource(), status.getTarget()),
           "The replica lacks %s.".formatted(StandbyText.loss(job, status.getSource())),
-          HumanUnits.capital(StandbyText.rescue(job, status.getSource())));
+          StandbyText.rescue(job, status.getSource()));
     }
     return job.getSnapshotsList().stream().map(each -> result(status, each, now)).toList();
   }

@@ -13,18 +13,22 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodePaths;
 import dev.skein.model.NodeStates;
 import dev.skein.model.SharedNamespaces;
+import dev.skein.model.StandbyText;
 import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Instant;
@@ -261,6 +265,26 @@ public final class SchedulePlanner implements Planner {
       return reason != null;
     }
 
+    private @Nullable VolumeJob usableStandby(Node owner, String volume) {
+      var standby = VolumeStandbys.best(state, owner.getId(), volume);
+      return standby != null
+              && standby.hasRound()
+              && VolumeJobs.isLost(state, owner.getId())
+              && !VolumeJobs.isLost(state, standby.getTargetNodeId())
+          ? standby
+          : null;
+    }
+
+    /// The text is stored, so it gives the standby's age at a fixed time.
+    private String failoverAdvice(VolumeJob standby, Node owner, String volume) {
+      return "; \"skein volume failover %s\" takes the standby on node %s, which was %s old when the node was lost"
+          .formatted(
+              volume,
+              VolumeJobs.nodeName(state, standby.getTargetNodeId()),
+              StandbyText.time(
+                  StandbyText.age(standby, Times.instant(owner.getStatus().getSince()))));
+    }
+
     private void placeAtHome(Task task, VolumeLocator.@Nullable Home home) {
       if (home == null || isHeld(task, home.node().getId())) {
         return;
@@ -271,7 +295,10 @@ public final class SchedulePlanner implements Planner {
               .formatted(NodeNames.of(home.node()), NodePaths.describe(volume));
       var heir = VolumeClaimHolders.heir(state, home.node());
       var violated = heir == null ? "" : occupancy.requirementsOf(task, state).violated(heir);
-      if (heir != null && !violated.isEmpty()) {
+      var standby = heir == null ? usableStandby(home.node(), volume) : null;
+      if (standby != null) {
+        explain(task, waiting + failoverAdvice(standby, home.node(), volume));
+      } else if (heir != null && !violated.isEmpty()) {
         explain(
             task,
             waiting

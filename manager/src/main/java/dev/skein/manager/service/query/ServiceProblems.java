@@ -16,6 +16,7 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.volume.query.StandbyProblems;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -64,7 +65,10 @@ public record ServiceProblems(ClusterState state, Service service, Instant now) 
         SlotHistory.wasNeverAssigned(bad.getFirst()) && bad.getFirst().getRestarts() == 0
             ? "\"skein service explain %s\" says why no node takes it.".formatted(name())
             : readLogs();
-    var problem = problem(type, cause, repair).setCondition(standing.condition);
+    var ofStandby = new StandbyProblems(state, now).advice(bad.getFirst());
+    var problem =
+        problem(type, cause, ofStandby == null ? repair : ofStandby)
+            .setCondition(standing.condition);
     if (cause.contains("out of memory")) {
       return problem.setCausedBy(Problems.id(PROBLEM_TYPE_MEMORY_KILLS, name())).build();
     }

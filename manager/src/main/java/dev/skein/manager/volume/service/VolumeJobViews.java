@@ -3,6 +3,7 @@ package dev.skein.manager.volume.service;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.StandbySettings;
+import dev.skein.model.StandbyText;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.TaskState;
@@ -45,11 +46,7 @@ public final class VolumeJobViews {
   /// The same with the age of the round that a standby or a failover has.
   public static VolumeJobStatus.Builder of(ClusterState state, VolumeJob job, Instant now) {
     var status = of(state, job);
-    return job.hasRound() ? status.setRoundAge(Times.proto(age(job, now))) : status;
-  }
-
-  private static Duration age(VolumeJob job, Instant now) {
-    return Duration.between(Times.instant(job.getRound().getInstant()), now);
+    return job.hasRound() ? status.setRoundAge(Times.proto(StandbyText.age(job, now))) : status;
   }
 
   private static void addRestart(

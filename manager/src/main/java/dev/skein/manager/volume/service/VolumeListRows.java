@@ -1,9 +1,12 @@
 package dev.skein.manager.volume.service;
 
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.volume.query.StandbyHealth;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.Node;
@@ -26,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class VolumeListRows {
   private final ClusterState state;
   private final VolumeBackupStates backups;
+  private final StandbyHealth standbys;
   private final boolean forAdmin;
 
   /// @param forAdmin whether to show why a backup has failed, which may quote a command's output
@@ -33,6 +37,7 @@ final class VolumeListRows {
     this.state = state;
     this.forAdmin = forAdmin;
     this.backups = new VolumeBackupStates(state, now);
+    this.standbys = new StandbyHealth(state, now);
   }
 
   /// A node's volumes, and then its old copies, the latest first.
@@ -89,6 +94,9 @@ final class VolumeListRows {
       row.setLastBackup(Times.timestamp(backup.last()));
     }
     row.setBackupProblem(forAdmin ? backup.problem() : backup.problem().split(": ", 2)[0]);
+    if (VolumeStandbys.settings(state, group) != null) {
+      row.setStandby(standbys.of(group, name));
+    }
     var job = VolumeJobs.of(state, node.getId(), List.of(name));
     if (job != null && !VolumeJobs.isFinished(job)) {
       row.setJobId(job.getId()).setStatus(status(job));
@@ -107,7 +115,8 @@ final class VolumeListRows {
   private String status(VolumeJob job) {
     return switch (job.getType()) {
       case VOLUME_JOB_TYPE_BACKUP -> "being backed up";
-      case VOLUME_JOB_TYPE_RESTORE -> "being restored";
+      case VOLUME_JOB_TYPE_RESTORE ->
+          StandbySettings.isFailover(job) ? "failing over" : "being restored";
       default -> "moving to " + VolumeJobs.nodeName(state, job.getTargetNodeId());
     };
   }

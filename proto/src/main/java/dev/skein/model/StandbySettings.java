@@ -39,6 +39,11 @@ public final class StandbySettings {
     return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_STANDBY;
   }
 
+  /// Returns the id of the standby that the job is or uses, or "".
+  public static String standbyId(VolumeJob job) {
+    return isStandby(job) ? job.getId() : job.getStandbyId();
+  }
+
   public static boolean isFailover(VolumeJob job) {
     return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE && !job.getStandbyId().isEmpty();
   }

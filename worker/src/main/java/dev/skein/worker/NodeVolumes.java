@@ -20,11 +20,14 @@ import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.copy.RsyncCopier;
+import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
+import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VmMigrator;
 import dev.skein.worker.volume.job.VolumeJobExecutor;
 import dev.skein.worker.volume.job.VolumeQueryHandler;
 import dev.skein.worker.volume.restic.ResticBackups;
+import dev.skein.worker.volume.round.RoundCopier;
 import dev.skein.worker.volume.store.DiscardedDisks;
 import dev.skein.worker.volume.store.VolumeGuard;
 import dev.skein.worker.volume.store.VolumeStaging;
@@ -68,11 +71,17 @@ final class NodeVolumes implements AutoCloseable {
     var containers = runtimes.containers();
     store = containers.volumes();
     guard = store.guard();
+    var staging = staging(config, containers, runtimes.machines()::runs);
     var parts =
         new VolumeJobExecutor.Parts(
             config.nodeId(),
-            staging(config, containers, runtimes.machines()::runs),
+            staging,
             new RsyncCopier(transfers, config.directory()),
+            new RoundCopier(
+                transfers,
+                staging,
+                job -> new VolumeFreezer(containers, runtimes.machines(), job, config.clock())),
+            noLeases(),
             migrator,
             new ResticBackups(
                 containers,
@@ -85,6 +94,16 @@ final class NodeVolumes implements AutoCloseable {
     site = new VolumeJobExecutor(parts);
     questions = new VolumeQueryHandler(site, parts);
     watcher = new VolumeWatcher(containers);
+  }
+
+  private static StandbyLeases noLeases() {
+    return (StandbyLeases)
+        java.lang.reflect.Proxy.newProxyInstance(
+            StandbyLeases.class.getClassLoader(),
+            new Class<?>[] {StandbyLeases.class},
+            (_, _, _) -> {
+              throw new IOException("this build has no leases");
+            });
   }
 
   private static VolumeStaging staging(
@@ -101,8 +120,8 @@ final class NodeVolumes implements AutoCloseable {
   /// Deletes the expired and the incomplete copies of a node outside a swarm.
   static ExpiredCopySweeper sweepAlone(WorkerConfig config, ContainerRuntime containers)
       throws IOException {
-    var spares = staging(config, containers, _ -> false).spares();
-    var sweeper = new ExpiredCopySweeper(spares, config.clock(), _ -> true);
+    var staging = staging(config, containers, _ -> false);
+    var sweeper = new ExpiredCopySweeper(staging, config.clock(), _ -> true);
     sweeper.wake();
     return sweeper;
   }

@@ -33,6 +33,9 @@ public final class HealthProber {
   /// starts when they run.
   static final int COMMANDS_MAX = 64;
 
+  /// How many failures of one probe the task's freezes can excuse.
+  private static final int EXCUSED_MAX = 3;
+
   private static final String SHELL = "/bin/sh";
 
   private final String address;
@@ -59,12 +62,14 @@ public final class HealthProber {
   }
 
   /// Probes a task's health, within its check's timeout. A failure counts only if the task was not
-  /// frozen meanwhile.
+  /// frozen meanwhile, or if it repeats: a standby may freeze a sick task during every probe.
   TaskEvent.Probed probe(WorkerTask task, TaskRuntime runtime) throws InterruptedException {
-    while (true) {
+    for (var excused = 0; ; excused++) {
       var freeze = runtime.awaitThaw(task.id());
       var probed = probeOnce(task, runtime);
-      if (probed.healthy() || Objects.equals(freeze, runtime.awaitThaw(task.id()))) {
+      if (probed.healthy()
+          || excused == EXCUSED_MAX
+          || Objects.equals(freeze, runtime.awaitThaw(task.id()))) {
         return probed;
       }
     }

@@ -1,6 +1,7 @@
 package dev.skein.worker.volume.job;
 
 import dev.skein.worker.volume.store.InactiveCopies;
+import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -11,13 +12,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Deletes inactive copies when they expire. It has a thread only while a copy is going to expire.
-/// Thread-safe.
+/// Deletes inactive copies when they expire, and makes old copies of standbys that have no order.
+/// It has a thread only while a copy is going to expire. Thread-safe.
 public final class ExpiredCopySweeper implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ExpiredCopySweeper.class);
   private static final Duration RETRY = Duration.ofMinutes(10);
 
   private final InactiveCopies spares;
+  private final StandbyCopies standbys;
   private final InstantSource clock;
   private final Predicate<String> gone;
   private boolean running;
@@ -25,8 +27,9 @@ public final class ExpiredCopySweeper implements AutoCloseable {
   private boolean closed;
 
   /// @param gone see [InactiveCopies#sweep]
-  public ExpiredCopySweeper(InactiveCopies spares, InstantSource clock, Predicate<String> gone) {
-    this.spares = spares;
+  public ExpiredCopySweeper(VolumeStaging staging, InstantSource clock, Predicate<String> gone) {
+    spares = staging.spares();
+    standbys = new StandbyCopies(staging);
     this.clock = clock;
     this.gone = gone;
   }
@@ -45,6 +48,7 @@ public final class ExpiredCopySweeper implements AutoCloseable {
     for (Instant next = null; awaitTurn(next); ) {
       try {
         next = spares.sweep(clock.instant(), gone);
+        standbys.sweep(gone);
       } catch (IOException | UncheckedIOException e) {
         LOG.warn("cannot delete an old copy of a volume: {}", e.getMessage());
         next = clock.instant().plus(RETRY);

@@ -31,12 +31,15 @@ public final class VolumeJobExecutor implements AutoCloseable {
 
   /// The dependencies of a volume job.
   ///
+  /// @param rounds carries the rounds of standbys; it pulls into a standby's directory
   /// @param reports sends a report to the leader, or drops it; must not block
   /// @param patience see [#PATIENCE]
   public record Parts(
       String nodeId,
       VolumeStaging staging,
       VolumeCopier copier,
+      VolumeCopier rounds,
+      StandbyLeases leases,
       VmMigrator migrator,
       BackupEngine backups,
       Consumer<VolumeReport> reports,
@@ -56,7 +59,7 @@ public final class VolumeJobExecutor implements AutoCloseable {
     this.parts = parts;
     scheduler = new VolumeJobScheduler(parts.nodeId(), parts.patience());
     executor = new VolumeStepExecutor(parts);
-    sweeper = new ExpiredCopySweeper(parts.staging().spares(), parts.clock(), this::isGone);
+    sweeper = new ExpiredCopySweeper(parts.staging(), parts.clock(), this::isGone);
     parts.staging().store().onSetAside(sweeper::wake);
   }
 

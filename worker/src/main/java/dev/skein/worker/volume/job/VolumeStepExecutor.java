@@ -1,5 +1,6 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
@@ -31,6 +32,8 @@ final class VolumeStepExecutor {
     var staging = parts.staging();
     var migrator = parts.migrator();
     var backups = parts.backups();
+    var leases = parts.leases();
+    var standbys = new StandbyCopies(staging);
     var result = VolumeReport.newBuilder();
     switch (step) {
       case CHECK -> staging.check(job);
@@ -45,7 +48,10 @@ final class VolumeStepExecutor {
       case RESTORE -> result.mergeFrom(backups.restore(order, staging.staging(job), progress));
       case COMPLETE -> staging.complete(job);
       case RETIRE -> staging.retire(order);
-      case PLACE -> staging.place(job);
+      case PLACE -> {
+        standbys.stage(job);
+        staging.place(job);
+      }
       case UNSEAL -> staging.unseal(job);
       case TIDY -> result.mergeFrom(backups.tidy(order, progress));
       case DISCARD -> staging.discard(job);
@@ -59,7 +65,19 @@ final class VolumeStepExecutor {
       case CONTINUE -> migrator.continueGuest(job);
       case MOVE_IN -> result.setPause(Times.proto(migrator.moveIn(job)));
       case UNDO -> migrator.undo(job);
-      default -> throw new IOException("this build has no standbys");
+      case LEASE -> leases.hold(order);
+      case PROMISE -> leases.promise(order);
+      case APPLY -> {
+        return new VolumeJobEvent.Applied(standbys.apply(job));
+      }
+      case FETCH -> parts.rounds().pull(order, standbys.beginRound(job), progress);
+      case COMMIT -> standbys.commit(job);
+      case FORGET -> leases.forget(job.getId());
+      case SHELVE -> standbys.shelve(job);
+      case REFUSE -> leases.refuse(job.getStandbyId());
+      case RESUME -> leases.resume(job.getStandbyId());
+      case DEPOSE -> leases.depose(job);
+      case AWAIT_ROUND, AWAIT_LEASE -> throw new IllegalArgumentException(step + " only waits");
     }
     return switch (step) {
       case CHECK, SEAL, INSPECT -> inspect(job);
@@ -70,10 +88,12 @@ final class VolumeStepExecutor {
 
   private int serve(VolumeOrder order) throws IOException, InterruptedException {
     var volumes = parts.staging().store().directory();
+    var copier =
+        StandbySettings.standbyId(order.getJob()).isEmpty() ? parts.copier() : parts.rounds();
     var serving =
         JobStep.migrates(order.getJob())
             ? parts.migrator().serve(order, volumes)
-            : parts.copier().serve(order, volumes);
+            : copier.serve(order, volumes);
     servings.put(order.getJob().getId(), serving);
     return serving.port();
   }

@@ -6,6 +6,7 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.worker.volume.copy.LocalVolumeCopy;
+import dev.skein.worker.volume.freeze.VolumeFreezer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,10 +80,14 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
           return finish(
               passes,
               LOCK_PATIENCE,
-              run -> freeze(passes, users, watch -> read(passes, run, watch, clock.instant())));
+              run ->
+                  freeze(
+                      passes,
+                      users,
+                      watch -> read(passes, run, _ -> watch.tick(), clock.instant())));
         }
         var time = clock.instant();
-        freeze(passes, users, watch -> updateCopies(passes, clock.instant(), watch));
+        freeze(passes, users, watch -> updateCopies(passes, clock.instant(), _ -> watch.tick()));
         return upload(passes, time);
       } catch (LocalVolumeCopy.Impossible e) {
         prepareInPlace(passes, e);

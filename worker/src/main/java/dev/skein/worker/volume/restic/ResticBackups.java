@@ -15,6 +15,7 @@ import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.vm.VmRuntime;
 import dev.skein.worker.volume.copy.LocalVolumeCopy;
+import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.BackupEngine;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -96,7 +97,7 @@ public final class ResticBackups implements BackupEngine {
       var id = restic.open(order.getRepository(), true);
       var run = new BackupRun(restic, job, clock);
       var passes = earlier == null ? run.begin(volumes) : earlier.passes;
-      var users = new VolumeFreezer(containers, vms, job, clock);
+      var users = new BackupTasks(containers, vms, job, clock);
       var report =
           copiedAt != null
               ? run.upload(passes, copiedAt)
@@ -129,13 +130,13 @@ public final class ResticBackups implements BackupEngine {
   }
 
   private VolumeReport.Builder backUpRunning(
-      BackupRun run, List<BackupPasses> passes, VolumeFreezer users)
+      BackupRun run, List<BackupPasses> passes, BackupTasks users)
       throws IOException, InterruptedException {
     var job = run.job();
     var consistency = job.getBackup().getConsistency();
     if (consistency == BackupConsistency.BACKUP_CONSISTENCY_COMMAND) {
       run.restic().say("running the backup's command", 0, 0);
-      users.runCommand(VolumeFreezer.COMMAND_LIMIT);
+      users.runCommand(BackupTasks.COMMAND_LIMIT);
       return run.upload(passes, clock.instant());
     } else if (consistency == BackupConsistency.BACKUP_CONSISTENCY_STOP) {
       run.prepare(passes);
@@ -143,7 +144,7 @@ public final class ResticBackups implements BackupEngine {
       return VolumeReport.newBuilder();
     }
     try {
-      return run.freezing(passes, users);
+      return run.freezing(passes, users.freezer());
     } finally {
       for (var volume : passes) {
         volume.dropCopy();

@@ -15,6 +15,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Lists and deletes the copies that are no volumes: `.staging/JOB/NAME` and `.retired/JOB/NAME`.
@@ -105,7 +106,9 @@ public final class InactiveCopies {
 
   /// Whether a directory of volumes may have copies to sweep.
   public static boolean wereEverIn(Path root) {
-    return Files.exists(root.resolve(RETIRED)) || Files.exists(root.resolve(VolumeGuard.STAGING));
+    return Stream.of(
+            RETIRED, VolumeGuard.STAGING, StandbyDirectories.COPIES, StandbyDirectories.SPOOLS)
+        .anyMatch(area -> Files.exists(root.resolve(area)));
   }
 
   /// Deletes the expired copies and the incomplete ones.

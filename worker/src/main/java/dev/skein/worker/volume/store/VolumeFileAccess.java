@@ -78,6 +78,7 @@ public record VolumeFileAccess(VolumeStore store) {
         return data;
       } else if (!store.users(name).isEmpty() || !CopyUp.isEmpty(data)) {
         store.guard().copying.add(name);
+        store.guard().copiesBegun.merge(name, 1L, Long::sum);
         return data;
       }
     }

@@ -9,8 +9,11 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
@@ -44,6 +47,12 @@ public final class VolumeGuard {
 
   /// A volume's name for each `skein cp` that writes to it in place.
   final List<String> copying = new CopyOnWriteArrayList<>();
+
+  /// How many of those copies have begun, by the volumes' names.
+  final Map<String, Long> copiesBegun = new ConcurrentHashMap<>();
+
+  /// The volumes whose tasks a job has frozen.
+  private final Set<String> frozen = new HashSet<>();
 
   VolumeGuard(Path root) {
     this.root = root;
@@ -93,6 +102,25 @@ public final class VolumeGuard {
 
   long restoreIndex() {
     return restoreIndex;
+  }
+
+  /// Returns a value that equals an earlier one only if `skein cp` has not written since then.
+  public Object copyMark(String name) {
+    var begun = copiesBegun.getOrDefault(name, 0L);
+    return copying.contains(name) ? new Object() : begun;
+  }
+
+  /// Waits until no other job freezes the tasks of these volumes, and keeps the others waiting.
+  public synchronized void beginFreeze(List<String> names) throws InterruptedException {
+    while (!Collections.disjoint(frozen, names)) {
+      wait();
+    }
+    frozen.addAll(names);
+  }
+
+  public synchronized void endFreeze(List<String> names) {
+    names.forEach(frozen::remove);
+    notifyAll();
   }
 
   /// The id of the job that has sealed the volume, or "".

@@ -65,6 +65,10 @@ public final class VolumeStaging {
     return spares;
   }
 
+  public StandbyDirectories standbys() {
+    return new StandbyDirectories(this, disk);
+  }
+
   private interface Change {
     void make(String name, Path volume) throws IOException;
   }
@@ -85,7 +89,7 @@ public final class VolumeStaging {
   }
 
   private static boolean restores(VolumeJob job) {
-    return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
+    return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE && job.getStandbyId().isEmpty();
   }
 
   /// Throws if one of the volumes can't be the job's source.
@@ -175,7 +179,9 @@ public final class VolumeStaging {
         job,
         (name, volume) -> {
           guard.requireOpen(name, job.getId());
-          if (Files.exists(volume, LinkOption.NOFOLLOW_LINKS)
+          if (!job.getStandbyId().isEmpty()) {
+            requireUnused(name);
+          } else if (Files.exists(volume, LinkOption.NOFOLLOW_LINKS)
               && !job.getSourceNodeId().equals(job.getTargetNodeId())) {
             throw new IOException("a volume %s exists already, in %s".formatted(name, volume));
           }
@@ -196,6 +202,15 @@ public final class VolumeStaging {
     Files.createFile(boot);
   }
 
+  private void requireUnused(String name) throws IOException {
+    var users = running(name);
+    if (!users.isEmpty()) {
+      throw new IOException(
+          "container %.12s runs with another volume %s on this node: stop it first"
+              .formatted(users.getFirst(), name));
+    }
+  }
+
   public boolean isComplete(VolumeJob job) {
     return Files.exists(staging(job).resolve(InactiveCopies.KEPT));
   }
@@ -208,17 +223,17 @@ public final class VolumeStaging {
 
   /// Checks the staged volumes, and writes them to the disk.
   public void sync(VolumeJob job) throws IOException {
-    var staging = staging(job);
+    sanitize(job, staging(job));
+    disk.syncTree(staging(job));
+  }
+
+  /// Checks the copies of the job's volumes in a directory, and gives them their descriptions.
+  void sanitize(VolumeJob job, Path copies) throws IOException {
     each(
         job,
         (name, volume) -> {
-          var copy = staging.resolve(name);
-          // Another node or a repository has chosen these names, and the daemon will open them.
-          for (var part : VolumeStore.entries(copy)) {
-            if (!PARTS.contains(part) || Files.isSymbolicLink(copy.resolve(part))) {
-              disk.erase(copy.resolve(part));
-            }
-          }
+          var copy = copies.resolve(name);
+          eraseStrayParts(copy);
           if (!Files.isDirectory(copy.resolve("_data"))) {
             throw new IOException("the copy of volume " + name + " has no directory _data");
           }
@@ -232,17 +247,24 @@ public final class VolumeStaging {
                       .build();
           disk.write(file, description.toByteArray());
         });
-    disk.syncTree(staging);
+  }
+
+  /// Another node or a repository has chosen the names in a copy, and the daemon will open them.
+  void eraseStrayParts(Path copy) throws IOException {
+    for (var part : VolumeStore.entries(copy)) {
+      if (!PARTS.contains(part) || Files.isSymbolicLink(copy.resolve(part))) {
+        disk.erase(copy.resolve(part));
+      }
+    }
   }
 
   /// The caller must write to the disk what has changed since [#sync], before the job switches.
   public void markComplete(VolumeJob job) throws IOException {
-    var times = RetiredVolume.newBuilder().setRetiredAt(Times.timestamp(clock.instant()));
-    disk.write(staging(job).resolve(InactiveCopies.KEPT), times.build().toByteArray());
+    markKept(staging(job), job.toBuilder().clearKeepOld().build());
   }
 
   /// Makes volumes of the staged copies. Retires those that the job has sealed in order to replace
-  /// them, and touches no other.
+  /// them. A job with a standby also retires any unused volume that is in the way, with no expiry.
   public void place(VolumeJob job) throws IOException {
     each(
         job,
@@ -254,6 +276,9 @@ public final class VolumeStaging {
           } else if (isStaged) {
             if (isSealed(name, job)) {
               setAside(job, name);
+            } else if (!job.getStandbyId().isEmpty() && Files.exists(volume)) {
+              requireUnused(name);
+              setAside(job.toBuilder().clearKeepOld().build(), name);
             }
             if (Files.exists(volume, LinkOption.NOFOLLOW_LINKS)) {
               throw new IOException("%s is in the way of volume %s".formatted(volume, name));
@@ -319,13 +344,18 @@ public final class VolumeStaging {
 
   /// Makes the directory for the job's old copies, and returns it.
   private Path markRetired(VolumeJob job) throws IOException {
+    markKept(retired(job), job);
+    return retired(job);
+  }
+
+  /// Marks the copies in a directory as complete, to be kept for as long as the job says.
+  void markKept(Path copies, VolumeJob job) throws IOException {
     var now = clock.instant();
     var times = RetiredVolume.newBuilder().setRetiredAt(Times.timestamp(now));
     if (job.hasKeepOld()) {
       times.setExpiresAt(Times.timestamp(now.plus(Times.duration(job.getKeepOld()))));
     }
-    disk.write(retired(job).resolve(InactiveCopies.KEPT), times.build().toByteArray());
-    return retired(job);
+    disk.write(copies.resolve(InactiveCopies.KEPT), times.build().toByteArray());
   }
 
   /// Deletes the staging directory of a job that has failed.

@@ -204,7 +204,16 @@ class VolumeJobExecutorTest {
     var scripted = new Scripted();
     var parts =
         new VolumeJobExecutor.Parts(
-            HERE, shelf, scripted, scripted, scripted, reports::add, clock, Duration.ofMillis(700));
+            HERE,
+            shelf,
+            scripted,
+            null,
+            null,
+            scripted,
+            scripted,
+            reports::add,
+            clock,
+            Duration.ofMillis(700));
     site = new VolumeJobExecutor(parts);
     answers = new VolumeQueryHandler(site, parts);
   }

@@ -22,6 +22,7 @@ import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.sandbox.Server;
+import dev.skein.worker.volume.freeze.VolumeFreezer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -320,28 +321,27 @@ class ResticBackupsTest {
     writer("command", "command");
     var job =
         lab.order(BACKUP_CONSISTENCY_COMMAND, "command-a").getJobBuilder().setBackupService("db");
-    command(job, "echo dump >/a/dump").runCommand(VolumeFreezer.COMMAND_LIMIT);
+    command(job, "echo dump >/a/dump").runCommand(BackupTasks.COMMAND_LIMIT);
     assertThat(lab.data("command-a").resolve("dump")).hasContent("dump");
 
     assertThatThrownBy(
             () ->
                 command(job, "seq 99999; echo no room; exit 4")
-                    .runCommand(VolumeFreezer.COMMAND_LIMIT))
+                    .runCommand(BackupTasks.COMMAND_LIMIT))
         .hasMessageContaining("exit code 4")
         .hasMessageEndingWith("99999\\nno room");
     assertThatThrownBy(() -> command(job, "sleep 999").runCommand(Duration.ofMillis(1)))
         .hasMessageContaining("was killed after 1ms");
     assertThatThrownBy(
             () ->
-                command(job.setBackupService("web"), "true")
-                    .runCommand(VolumeFreezer.COMMAND_LIMIT))
+                command(job.setBackupService("web"), "true").runCommand(BackupTasks.COMMAND_LIMIT))
         .hasMessageContaining("no task of web runs");
     containers.runtime().remove("command");
   }
 
-  private static VolumeFreezer command(VolumeJob.Builder job, String script) {
+  private static BackupTasks command(VolumeJob.Builder job, String script) {
     job.getBackupBuilder().clearCommand().addAllCommand(List.of("sh", "-c", script));
-    return new VolumeFreezer(
+    return new BackupTasks(
         containers.runtime(),
         BackupLab.vms(containers.runtime(), containers.directory),
         job.build(),

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.vm.VmLab;
+import dev.skein.worker.volume.freeze.VolumeFreezer;
 import java.time.Duration;
 import java.time.InstantSource;
 import org.junit.jupiter.api.Tag;
@@ -19,9 +20,9 @@ class VmFreezeTest {
       lab.run(VmLab.task("frozen", image, "", VmLab.volume("root", "/", 0)));
       var job = VolumeJob.newBuilder().addVolumes("root").build();
       new VolumeFreezer(lab.containers.runtime(), lab.runtime(), job, InstantSource.system())
-          .whileFrozen(Duration.ofMinutes(1), watch -> watch.tick(0));
+          .whileFrozen(Duration.ofMinutes(1), watch -> watch.tick());
       var users =
-          new VolumeFreezer(lab.containers.runtime(), lab.runtime(), job, InstantSource.system());
+          new BackupTasks(lab.containers.runtime(), lab.runtime(), job, InstantSource.system());
       assertThat(users.unflushed())
           .singleElement()
           .asString()

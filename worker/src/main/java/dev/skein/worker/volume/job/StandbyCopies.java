@@ -1,0 +1,70 @@
+package dev.skein.worker.volume.job;
+
+import dev.skein.model.StandbySettings;
+import dev.skein.proto.v1.StandbyRound;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.worker.volume.standby.StandbyCopy;
+import dev.skein.worker.volume.store.VolumeStaging;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// Performs the steps on the standbys that this node holds. A job names its standby by
+/// [StandbySettings#standbyId]. Each call can be repeated. Thread-safe for different standbys.
+record StandbyCopies(VolumeStaging staging) {
+  private Path directory(VolumeJob job) throws IOException {
+    return staging.standbys().directory(StandbySettings.standbyId(job));
+  }
+
+  private StandbyCopy copy(VolumeJob job) throws IOException {
+    return new StandbyCopy(directory(job));
+  }
+
+  /// Returns the round that the copy has afterwards, or null if it has none.
+  @Nullable StandbyRound apply(VolumeJob job) throws IOException {
+    var copy = copy(job);
+    copy.apply();
+    return copy.round();
+  }
+
+  /// Returns the standby's directory. A first round fails if a volume is in the way, so that the
+  /// user hears of it long before a failover.
+  Path beginRound(VolumeJob job) throws IOException {
+    if (StandbySettings.isStandby(job) && copy(job).round() == null) {
+      staging.standbys().requireFreeNames(job);
+    }
+    return directory(job);
+  }
+
+  void commit(VolumeJob job) throws IOException {
+    copy(job).commit();
+  }
+
+  /// Gives a job the applied copy of its standby, if it has a standby.
+  void stage(VolumeJob job) throws IOException {
+    if (job.getStandbyId().isEmpty()) {
+      return;
+    }
+    var copy = copy(job);
+    if (!staging.isComplete(job) && copy.round() != null) {
+      staging.standbys().stage(job, copy.volumes());
+    }
+    staging.standbys().delete(job.getStandbyId());
+  }
+
+  void shelve(VolumeJob standby) throws IOException {
+    if (apply(standby) != null) {
+      staging.standbys().retire(standby, copy(standby).volumes());
+    }
+    staging.standbys().delete(standby.getId());
+  }
+
+  /// Shelves the standbys that are `gone`, with no expiry, and deletes their spools.
+  void sweep(Predicate<String> gone) throws IOException {
+    staging.standbys().sweepSpools(gone);
+    for (var id : staging.standbys().ids().stream().filter(gone).toList()) {
+      shelve(VolumeJob.newBuilder().setId(id).setStandbyId(id).build());
+    }
+  }
+}

@@ -1,0 +1,108 @@
+package dev.skein.worker.volume.round;
+
+import dev.skein.proto.v1.Peer;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.proto.v1.VolumeRequest;
+import dev.skein.worker.transfer.NodeTransfers;
+import dev.skein.worker.transfer.TransferStream;
+import dev.skein.worker.volume.freeze.VolumeFreezer;
+import dev.skein.worker.volume.job.AbandonedRoundException;
+import dev.skein.worker.volume.job.VolumeCopier;
+import dev.skein.worker.volume.standby.StandbyCopy;
+import dev.skein.worker.volume.store.VolumeStaging;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/// Serves and fetches the rounds of standbys. A pull fetches one round into a standby's directory.
+public final class RoundCopier implements VolumeCopier {
+  private final NodeTransfers transfers;
+  private final RoundServer server;
+
+  /// Touches neither the disk nor the network.
+  public RoundCopier(
+      NodeTransfers transfers, VolumeStaging staging, Function<VolumeJob, VolumeFreezer> freezers) {
+    this.transfers = transfers;
+    server = new RoundServer(transfers, staging, freezers);
+  }
+
+  @Override
+  public Serving serve(VolumeOrder order, Path volumes) throws IOException {
+    return server.offer(order.getJob());
+  }
+
+  /// A failover must not wait for a dead owner, and only a virtual thread's wait for a socket can
+  /// be interrupted. So other threads connect and read, while this thread waits for them.
+  @Override
+  public long pull(VolumeOrder order, Path directory, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
+    var link = new CompletableFuture<TransferStream>();
+    Thread.startVirtualThread(() -> connect(order, link));
+    try (var reader = Executors.newSingleThreadExecutor()) {
+      try {
+        var opened = link.get();
+        return reader.submit(() -> fetch(order.getJob(), directory, opened, progress)).get();
+      } finally {
+        link.cancel(false);
+        var _ = link.thenAccept(TransferStream::close);
+        reader.shutdownNow();
+      }
+    } catch (ExecutionException e) {
+      throw failure(order, Objects.requireNonNull(e.getCause()));
+    }
+  }
+
+  private void connect(VolumeOrder order, CompletableFuture<TransferStream> link) {
+    var request = VolumeRequest.newBuilder().setJobId(order.getJob().getId()).setRound(true);
+    var source =
+        Peer.newBuilder()
+            .setNodeId(order.getJob().getSourceNodeId())
+            .setName(order.getSourceName())
+            .setAddr(order.getSourceAddr())
+            .setPort(order.getSourcePort());
+    try {
+      var opened = transfers.link(source.build(), request.build());
+      if (!link.complete(opened)) {
+        opened.close();
+      }
+    } catch (IOException | RuntimeException e) {
+      link.completeExceptionally(e);
+    }
+  }
+
+  private static long fetch(
+      VolumeJob job, Path directory, TransferStream link, Consumer<VolumeProgress> progress)
+      throws IOException {
+    var shown = VolumeProgress.newBuilder().setActivity("copying changes");
+    var in = link.input();
+    new StandbyCopy(directory)
+        .fetch(
+            job.getVolumesList(),
+            in,
+            link.output(0),
+            bytes -> progress.accept(shown.setBytesDone(bytes).build()));
+    // The read throws unless the owner's verdict is good.
+    if (in.read() >= 0) {
+      throw new IOException("it sends more than a round");
+    }
+    return shown.getBytesDone();
+  }
+
+  private static IOException failure(VolumeOrder order, Throwable cause) {
+    var why = Objects.requireNonNullElse(cause.getMessage(), "the connection has ended");
+    var text = "no round from node %s: %s".formatted(order.getSourceName(), why);
+    if (why.contains(RoundServer.ABANDONED)) {
+      return new AbandonedRoundException(text);
+    }
+    return why.contains("No space left")
+        ? new PermanentFailure(text)
+        : new IOException(text, cause);
+  }
+}

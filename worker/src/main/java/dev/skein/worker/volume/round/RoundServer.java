@@ -1,0 +1,179 @@
+package dev.skein.worker.volume.round;
+
+import dev.skein.model.GoDuration;
+import dev.skein.model.StandbySettings;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeRequest;
+import dev.skein.worker.transfer.NodeTransfers;
+import dev.skein.worker.transfer.TransferStream;
+import dev.skein.worker.volume.freeze.VolumeFreezer;
+import dev.skein.worker.volume.job.VolumeCopier;
+import dev.skein.worker.volume.standby.RoundSender;
+import dev.skein.worker.volume.store.VolumeStaging;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+
+/// The owner's end of rounds. It ends each round with a verdict, without which the target commits
+/// nothing. Thread-safe.
+final class RoundServer {
+  /// Begins the reason why a round has failed during its freeze.
+  static final String ABANDONED = "the round was abandoned";
+
+  private final NodeTransfers transfers;
+  private final VolumeStaging staging;
+  private final Function<VolumeJob, VolumeFreezer> freezers;
+
+  /// The standbys and the moves that are served, by their ids.
+  private final Map<String, VolumeJob> jobs = new HashMap<>();
+
+  /// By the ids of their standbys.
+  private final Map<String, RoundSender> senders = new HashMap<>();
+
+  private final Map<String, Turn> turns = new HashMap<>();
+
+  /// The round that is under way for a standby.
+  private record Turn(VolumeJob job, RoundSender sender, TransferStream link, Thread thread) {
+    void end() {
+      link.close();
+      thread.interrupt();
+    }
+  }
+
+  RoundServer(
+      NodeTransfers transfers, VolumeStaging staging, Function<VolumeJob, VolumeFreezer> freezers) {
+    this.transfers = transfers;
+    this.staging = staging;
+    this.freezers = freezers;
+  }
+
+  /// Serves the job's rounds. A repeated call gives the job its new settings.
+  synchronized VolumeCopier.Serving offer(VolumeJob job) throws IOException {
+    var port = transfers.serveRounds(this::serve);
+    var id = StandbySettings.standbyId(job);
+    if (!senders.containsKey(id)) {
+      var spool = staging.standbys().spool(id);
+      var volumes = staging.store().directory();
+      senders.put(id, new RoundSender(volumes, job.getVolumesList(), spool, transfers::wallTime));
+    }
+    jobs.put(job.getId(), job);
+    return new VolumeCopier.Serving() {
+      @Override
+      public int port() {
+        return port;
+      }
+
+      @Override
+      public void close() {
+        withdraw(job);
+      }
+    };
+  }
+
+  private synchronized void withdraw(VolumeJob job) {
+    var id = StandbySettings.standbyId(job);
+    jobs.remove(job.getId());
+    if (jobs.values().stream().map(StandbySettings::standbyId).noneMatch(id::equals)) {
+      senders.remove(id);
+    }
+    var turn = turns.get(id);
+    if (turn != null && turn.job.getId().equals(job.getId())) {
+      turn.end();
+    }
+  }
+
+  private void serve(String nodeId, VolumeRequest request, TransferStream link) throws IOException {
+    var in = link.input();
+    var verdict = "";
+    try {
+      var turn = begin(nodeId, request.getJobId(), link);
+      try {
+        send(turn, in, link.output(turn.job.getBytesPerSecond()));
+      } finally {
+        end(turn);
+      }
+    } catch (IOException e) {
+      verdict = Objects.requireNonNullElse(e.getMessage(), e.toString());
+    } catch (InterruptedException e) {
+      return;
+    }
+    link.end(verdict);
+    // Closing a connection with unread bytes would discard the verdict.
+    in.transferTo(OutputStream.nullOutputStream());
+  }
+
+  /// The target fetches one round at a time, so it has given up an earlier round.
+  private synchronized Turn begin(String nodeId, String jobId, TransferStream link)
+      throws IOException, InterruptedException {
+    while (true) {
+      var job = jobs.get(jobId);
+      if (job == null || !job.getTargetNodeId().equals(nodeId)) {
+        throw new IOException("it has no order to send these volumes to this node");
+      }
+      var id = StandbySettings.standbyId(job);
+      var turn =
+          new Turn(job, Objects.requireNonNull(senders.get(id)), link, Thread.currentThread());
+      var earlier = turns.putIfAbsent(id, turn);
+      if (earlier == null) {
+        return turn;
+      }
+      earlier.end();
+      wait();
+    }
+  }
+
+  private synchronized void end(Turn turn) {
+    turns.remove(StandbySettings.standbyId(turn.job));
+    notifyAll();
+  }
+
+  private void send(Turn turn, InputStream in, OutputStream out)
+      throws IOException, InterruptedException {
+    var job = turn.job;
+    staging.check(job);
+    if (isAtRest(job)) {
+      turn.sender.serveSealed(in, out);
+    } else {
+      turn.sender.serve(in, out, work -> freeze(job, work));
+    }
+    // Another job may have begun to replace the volumes.
+    staging.check(job);
+  }
+
+  private boolean isAtRest(VolumeJob job) throws IOException {
+    for (var name : job.getVolumesList()) {
+      if (!staging.isSealed(name, job) || !staging.running(name).isEmpty()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private Duration freeze(VolumeJob job, RoundSender.Frozen work)
+      throws IOException, InterruptedException {
+    var limit = freezeLimit(job);
+    try {
+      return freezers.apply(job).whileFrozen(limit, watch -> work.run(watch::tick));
+    } catch (VolumeFreezer.PauseTimeoutException e) {
+      throw new IOException(
+          "%s, because it would freeze the tasks for more than %s: raise --standby-freeze-limit, or keep the volumes on XFS or Btrfs"
+              .formatted(ABANDONED, GoDuration.format(limit.toNanos())),
+          e);
+    } catch (VolumeFreezer.TaskChangedException e) {
+      throw new IOException(
+          ABANDONED + ", because \"skein cp\" wrote to a volume, or " + e.getMessage(), e);
+    }
+  }
+
+  /// A move keeps to the limit of its standby.
+  private synchronized Duration freezeLimit(VolumeJob job) {
+    var standby = jobs.getOrDefault(StandbySettings.standbyId(job), job);
+    return Times.duration(StandbySettings.withDefaults(standby.getStandby()).getFreezeLimit());
+  }
+}

@@ -1,0 +1,99 @@
+package dev.skein.worker.volume.store;
+
+import dev.skein.model.Mounts;
+import dev.skein.proto.v1.VolumeJob;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Predicate;
+
+/// The directories of standbys: `.standby/JOB` on a standby's node, and `.spool/JOB` on the owner.
+/// A complete copy leaves its directory by one rename, so a crash never parts its volumes.
+/// Thread-safe for different standbys; calls block.
+public final class StandbyDirectories {
+  static final String COPIES = ".standby";
+  static final String SPOOLS = ".spool";
+
+  private final VolumeStaging staging;
+  private final VolumeStore store;
+  private final DurableChanges disk;
+
+  StandbyDirectories(VolumeStaging staging, DurableChanges disk) {
+    this.staging = staging;
+    this.disk = disk;
+    store = staging.store();
+  }
+
+  /// Returns the ids of the standbys that this node holds.
+  public List<String> ids() throws IOException {
+    return VolumeStore.entries(store.root().resolve(COPIES));
+  }
+
+  public Path directory(String standbyId) throws IOException {
+    return below(COPIES, standbyId);
+  }
+
+  public Path spool(String standbyId) throws IOException {
+    return below(SPOOLS, standbyId);
+  }
+
+  private Path below(String area, String standbyId) throws IOException {
+    Mounts.checkName(standbyId);
+    store.requireDisk("standby " + standbyId + " can't go on");
+    return store.directory().resolve(area).resolve(standbyId);
+  }
+
+  /// Throws if the node has a volume that the job's copy would have to displace.
+  public void requireFreeNames(VolumeJob job) throws IOException {
+    for (var name : job.getVolumesList()) {
+      if (store.exists(name)) {
+        throw new IOException(
+            "it has another volume %1$s: run \"skein volume rm %1$s\" on that node, or keep the service from it with a constraint"
+                .formatted(name));
+      }
+    }
+  }
+
+  /// Makes a standby's complete copies the staging directory of the job that takes them.
+  public void stage(VolumeJob job, Path copies) throws IOException {
+    staging.sanitize(job, copies);
+    staging.markKept(copies, job.toBuilder().clearKeepOld().build());
+    staging.discard(job);
+    disk.makeDirectory(store.root().resolve(VolumeGuard.STAGING));
+    disk.rename(copies, staging.staging(job));
+  }
+
+  /// Makes old copies of a standby's complete copies, unless they have left.
+  public void retire(VolumeJob standby, Path copies) throws IOException {
+    var names = VolumeStore.entries(copies).stream().filter(Mounts::isName).toList();
+    if (names.isEmpty()) {
+      return;
+    }
+    for (var name : names) {
+      staging.eraseStrayParts(copies.resolve(name));
+    }
+    staging.markKept(copies, standby);
+    var retired = store.root().resolve(InactiveCopies.RETIRED);
+    disk.makeDirectory(retired);
+    // A restored swarm may order a standby again whose copy was retired.
+    var place = retired.resolve(standby.getId());
+    while (Files.exists(place)) {
+      place = retired.resolve(place.getFileName() + "-again");
+    }
+    disk.rename(copies, place);
+    store.disksChanged();
+  }
+
+  public void delete(String standbyId) throws IOException {
+    staging.spares().delete(directory(standbyId));
+  }
+
+  /// Deletes the spools of the standbys that are `gone`.
+  public void sweepSpools(Predicate<String> gone) throws IOException {
+    var spools = store.root().resolve(SPOOLS);
+    for (var id : VolumeStore.entries(spools).stream().filter(gone).toList()) {
+      staging.spares().delete(spools.resolve(id));
+    }
+  }
+}

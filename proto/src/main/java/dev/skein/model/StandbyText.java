@@ -23,7 +23,7 @@ public final class StandbyText {
   public static String loss(VolumeJob failover, String owner) {
     var instant = Times.instant(failover.getRound().getInstant());
     var lost = age(failover, Times.instant(failover.getLostAt()));
-    return ("the writes after %s: %s until %s was last heard of, and more if it was only cut off"
+    return ("the writes after %s: %s until %s counted as down, and more if it was only cut off"
             + " and ran until its lease ended")
         .formatted(instant.truncatedTo(ChronoUnit.SECONDS), time(lost.plusMillis(999)), owner);
   }

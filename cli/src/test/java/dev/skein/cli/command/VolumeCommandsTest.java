@@ -105,8 +105,7 @@ class VolumeCommandsTest {
             .on("POST /skein/v1/volumes/data/failover", job.formatted("copying"))) {
       var dry = skein.run(words("volume failover data --dry-run"));
       assertThat(dry.out()).isEqualTo("The standby of data on w2 is 50s old.\n");
-      assertThat(dry.err())
-          .contains("after 2026-03-01T11:59:10Z", "12s until w1 was last heard of");
+      assertThat(dry.err()).contains("after 2026-03-01T11:59:10Z", "12s until w1 counted as down");
       assertThat(skein.requestLines()).filteredOn(line -> line.startsWith("POST")).hasSize(1);
 
       var result = skein.run(words("volume failover data"));

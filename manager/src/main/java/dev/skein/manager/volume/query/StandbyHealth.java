@@ -79,10 +79,13 @@ public final class StandbyHealth {
       }
       return error.isEmpty()
           ? "its first copy has not ended in " + StandbyText.time(running)
-          : "its first copy fails: " + error;
+          : "its first copy has failed: " + error;
     }
     var every = Times.duration(job.getStandby().getEvery());
-    var limit = every.multipliedBy(2).plus(Times.duration(job.getRound().getTook())).plus(SLACK);
+    // The second round sends all that has changed during the long first one.
+    var round = job.getRound();
+    var took = Times.duration(round.getTook()).multipliedBy(round.getNumber() == 1 ? 2 : 1);
+    var limit = every.multipliedBy(2).plus(took).plus(SLACK);
     if (StandbyText.age(job, now).compareTo(limit) <= 0) {
       return "";
     }

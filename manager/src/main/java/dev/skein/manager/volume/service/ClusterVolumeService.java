@@ -163,7 +163,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
         request.getDryRun() ? failover.decide(state) : mutations.commit(failover).admitted();
     var job = decided.changes().getLast().getCreate().getVolumeJob();
     return VolumeJobList.newBuilder()
-        .addJobs(VolumeJobViews.of(state, job))
+        .addJobs(VolumeJobViews.of(state, job, clock.instant()))
         .addAllWarnings(decided.warnings())
         .build();
   }

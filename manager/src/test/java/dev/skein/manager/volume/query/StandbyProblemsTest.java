@@ -1,0 +1,188 @@
+package dev.skein.manager.volume.query;
+
+import static dev.skein.manager.volume.plan.VolumeWorld.stateful;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_FAILED_OVER;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPLICAS_FAILING;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_STANDBY_BEHIND;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.plan.World;
+import dev.skein.manager.problem.ProblemFinder;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.volume.plan.FailoverRules;
+import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class StandbyProblemsTest {
+  private final World world = VolumeWorld.create("a");
+  private final Map<String, NodeStats> stats = new HashMap<>();
+
+  @BeforeEach
+  void createDatabase() {
+    var spec = stateful("db", "data", "log");
+    spec.getStandbyBuilder().setEvery(Times.proto(ofSeconds(30)));
+    world.create(spec).work();
+  }
+
+  private void addStandbyNode() {
+    VolumeWorld.join(world, "b");
+    world.settle();
+    stats.put(standby().getTargetNodeId(), NodeStats.getDefaultInstance());
+  }
+
+  private VolumeJob standby() {
+    return VolumeStandbys.all(world.state()).getFirst();
+  }
+
+  private void completeRound() {
+    var job = standby().toBuilder().clearMessage();
+    job.getRoundBuilder()
+        .setNumber(job.getRound().getNumber() + 1)
+        .setInstant(Times.timestamp(world.now()));
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, job.build()));
+  }
+
+  private void failRound(String message) {
+    world.change(
+        ChangeSets.update(Kinds.VOLUME_JOB, standby().toBuilder().setMessage(message).build()));
+  }
+
+  private void lose(String node) {
+    world.node(
+        node,
+        edited -> {
+          edited
+              .getStatusBuilder()
+              .setState(NodeState.NODE_STATE_DOWN)
+              .setSince(Times.timestamp(world.now()));
+          return edited;
+        });
+    world.settle();
+  }
+
+  private List<Problem> problems(ProblemType type) {
+    return ProblemFinder.of(new Observation(world.state(), stats, List.of(), world.now())).stream()
+        .filter(problem -> problem.getType() == type)
+        .toList();
+  }
+
+  private List<String> behind() {
+    return problems(PROBLEM_TYPE_STANDBY_BEHIND).stream().map(Problem::getCause).toList();
+  }
+
+  @Test
+  void aStandbyWithoutANodeIsMissing() {
+    assertThat(behind())
+        .containsExactly("Volume data on node a has no standby: the cluster has no other node.");
+  }
+
+  @Test
+  void aFirstCopyIsAProblemOnlyIfItFailsOrNeverEnds() {
+    addStandbyNode();
+    world.pass(ofMinutes(60));
+    assertThat(behind()).isEmpty();
+    world.pass(ofMinutes(1));
+    assertThat(behind()).singleElement().asString().contains("has not ended in 1h1m");
+    failRound("node b: no space left");
+    assertThat(behind()).singleElement().asString().contains("has failed: node b: no space left");
+  }
+
+  @Test
+  void aStandbyIsBehindAfterTwoIntervalsUntilItsNextRound() {
+    addStandbyNode();
+    completeRound();
+    failRound("the freeze took too long");
+    world.pass(ofSeconds(90));
+    assertThat(behind()).isEmpty();
+    world.pass(ofSeconds(1));
+    assertThat(behind())
+        .containsExactly(
+            "Volume data on node a has a standby on node b that is 1m31s old: its rounds fail: the"
+                + " freeze took too long.");
+    completeRound();
+    assertThat(behind()).isEmpty();
+  }
+
+  @Test
+  void aNewLeaderWaitsForTheReportOfTheStandbysNode() {
+    addStandbyNode();
+    completeRound();
+    world.pass(ofMinutes(10));
+    assertThat(behind()).hasSize(1);
+    stats.clear();
+    assertThat(behind()).isEmpty();
+  }
+
+  @Test
+  void aStandbyThatCanNotTakeOverIsAProblemAtOnce() {
+    addStandbyNode();
+    completeRound();
+    world.drain("b");
+    assertThat(behind()).singleElement().asString().contains("paused or drained");
+    lose("b");
+    assertThat(behind()).singleElement().asString().endsWith("node b is down.");
+  }
+
+  @Test
+  void aLostStandbyFollowsFromItsNode() {
+    addStandbyNode();
+    completeRound();
+    lose("b");
+    assertThat(problems(PROBLEM_TYPE_STANDBY_BEHIND).getFirst().getCausedBy())
+        .isEqualTo("node-down/b");
+  }
+
+  @Test
+  void aReplicaThatWaitsNamesItsStandbyAndTheCommand() {
+    addStandbyNode();
+    completeRound();
+    world.pass(ofSeconds(12));
+    lose("a");
+    world.pass(ofMinutes(2));
+
+    assertThat(behind()).isEmpty();
+    assertThat(world.slot("db", 1).getStatus().getErr())
+        .contains("\"skein volume failover data\" takes the standby on node b, which was 12s old");
+    assertThat(problems(PROBLEM_TYPE_REPLICAS_FAILING).getFirst().getRepair())
+        .contains("automatic failover is off", "skein volume failover data", "is 2m12s old");
+  }
+
+  @Test
+  void aFailoverIsListedForAnHourWithItsLoss() throws Exception {
+    addStandbyNode();
+    completeRound();
+    world.pass(ofSeconds(12));
+    lose("a");
+    var owner = standby().getSourceNodeId();
+    var job = FailoverRules.begin(world.state(), owner, "data", world.now()).job();
+    var done = VolumeJobs.entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_DONE, world.now());
+    world.change(ChangeSets.create(Kinds.VOLUME_JOB, done.setId("f").build()));
+
+    world.elapse(ofMinutes(59));
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER))
+        .singleElement()
+        .satisfies(problem -> assertThat(problem.getCausedBy()).isEmpty())
+        .extracting(Problem::getText)
+        .asString()
+        .contains("from node a to node b", "12s until a", "skein cp --old --node a volume:data:/.");
+    world.elapse(ofMinutes(1));
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
+  }
+}

@@ -9,6 +9,7 @@ import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
 import dev.skein.worker.vm.VmRuntime;
+import dev.skein.worker.volume.lease.NodeLeases;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -28,8 +29,11 @@ public final class Runtimes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Runtimes.class);
 
   private final Map<String, TaskRuntime> byName = new TreeMap<>();
+  private final String daemonId;
 
-  private Runtimes() {}
+  private Runtimes(String daemonId) {
+    this.daemonId = daemonId;
+  }
 
   /// Opens all runtimes. Adopt the tasks of each next, or [#purge] them.
   ///
@@ -37,11 +41,11 @@ public final class Runtimes implements AutoCloseable {
   /// @param daemonId separates the daemons of one machine; stays the same when a daemon restarts
   /// @param programs directories where processes find programs, after the system's own
   /// @throws IOException if the directory can't be used, or the system lacks something that
-  ///     processes need
+  ///   processes need
   public static Runtimes open(
       Path directory, String daemonId, List<Path> programs, InstantSource clock)
       throws IOException {
-    var runtimes = new Runtimes();
+    var runtimes = new Runtimes(daemonId);
     try {
       for (var kind : RuntimeKind.values()) {
         var own = directory.resolve(kind.id());
@@ -86,9 +90,10 @@ public final class Runtimes implements AutoCloseable {
     return containers().volumes();
   }
 
-  /// Adopts the one-off containers, and removes the tasks of a swarm that the node has left. A
-  /// task that can't be removed now is tried again by the next worker.
+  /// Adopts the one-off containers, and removes the tasks of a swarm that the node has left. A task
+  /// that can't be removed now is tried again by the next worker.
   void adoptWithoutTasks() throws IOException {
+    abandonLeases();
     for (var runtime : all()) {
       var tasks = new ArrayList<>(runtime.adopt().keySet());
       if (runtime instanceof VmRuntime machines) {
@@ -104,8 +109,17 @@ public final class Runtimes implements AutoCloseable {
     }
   }
 
+  private void abandonLeases() {
+    try {
+      NodeLeases.abandon(daemonId, containers(), machines());
+    } catch (IOException e) {
+      LOG.warn("a task of the former swarm stays fenced: {}", e.getMessage());
+    }
+  }
+
   /// See [TaskRuntime#purge]. A runtime that fails does not keep the others from it.
   public void purge() throws IOException {
+    abandonLeases();
     IOException failure = null;
     // Machines hold images, which go with the containers.
     for (var runtime : List.copyOf(all()).reversed()) {

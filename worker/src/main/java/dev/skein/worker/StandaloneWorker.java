@@ -19,6 +19,7 @@ import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
+import dev.skein.worker.volume.lease.NodeLeases;
 import dev.skein.worker.volume.store.InactiveCopies;
 import dev.skein.worker.volume.store.VolumeService;
 import io.grpc.Channel;
@@ -97,6 +98,7 @@ public final class StandaloneWorker implements AutoCloseable {
   public static void forgetMembership(Path directory) throws IOException {
     FileTree.delete(directory.resolve(NodeTransfers.CACHE));
     FileTree.delete(directory.resolve(NodeTransfers.TAGS));
+    FileTree.delete(directory.resolve(NodeLeases.RECORDS));
     FileTree.delete(directory.resolve(WorkerNode.KEPT_LOGS));
     FileTree.delete(directory.resolve(WorkerNode.JOURNAL));
   }

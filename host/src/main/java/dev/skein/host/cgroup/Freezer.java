@@ -3,7 +3,6 @@ package dev.skein.host.cgroup;
 import dev.skein.host.process.Polling;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -12,7 +11,8 @@ import java.util.concurrent.CountDownLatch;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Stops all processes of a cgroup, which don't notice it.
+/// Stops all processes of a cgroup, which don't notice it. Nothing here thaws a cgroup that [is
+/// fenced][#isFenced].
 ///
 /// @param control takes the word `frozen` or `thawed`
 /// @param state has the line `settled` while all processes are frozen
@@ -22,19 +22,20 @@ public record Freezer(Path control, String frozen, String thawed, Path state, St
   /// A process can't be frozen while it waits for a disk.
   private static final Duration SETTLE_LIMIT = Duration.ofSeconds(20);
 
+  private static final String THAW = "read -r _; [ -d \"$0\" ] || echo \"$1\"";
+
   /// Freezes the cgroup until the result is closed, this process ends in any way, or the limit has
   /// passed, even if this process hangs.
   public Freeze begin(Duration limit) throws IOException {
-    // tail writes its last line when cat ends, which cat does at the limit or when this process
-    // dies.
+    // The shell goes on when cat ends, which cat does at the limit or when this process dies.
     var timer = new ProcessBuilder("setsid", "timeout", limit.toMillis() / 1000.0 + "s", "cat");
-    var writer = new ProcessBuilder("setsid", "tail", "-n", "1").redirectOutput(control.toFile());
+    var writer =
+        new ProcessBuilder("setsid", "sh", "-c", THAW, fence().toString(), thawed)
+            .redirectOutput(control.toFile());
     var pipeline = ProcessBuilder.startPipeline(List.of(timer, writer));
     var guard = pipeline.getFirst();
     var freeze = new Freeze(this, guard, pipeline.getLast());
     try {
-      guard.getOutputStream().write((thawed + "\n").getBytes(StandardCharsets.UTF_8));
-      guard.getOutputStream().flush();
       CgroupDirectories.write(control, frozen);
       return freeze;
     } catch (IOException e) {
@@ -43,10 +44,26 @@ public record Freezer(Path control, String frozen, String thawed, Path state, St
     }
   }
 
-  /// Does nothing if the cgroup is gone.
+  /// Whether a watchdog has frozen the cgroup, and marked it with an empty cgroup below it.
+  public boolean isFenced() {
+    return Files.isDirectory(fence());
+  }
+
+  /// Removes that mark. The cgroup stays frozen until [#thaw].
+  public void unfence() throws IOException {
+    Files.deleteIfExists(fence());
+  }
+
+  private Path fence() {
+    return control.resolveSibling("skein-fence");
+  }
+
+  /// Does nothing if the cgroup is gone or fenced.
   public void thaw() {
     try {
-      CgroupDirectories.write(control, thawed);
+      if (!isFenced()) {
+        CgroupDirectories.write(control, thawed);
+      }
     } catch (IOException e) {
       if (Files.exists(control)) {
         LOG.warn("cannot thaw a task: {}", e.getMessage());
@@ -77,6 +94,10 @@ public record Freezer(Path control, String frozen, String thawed, Path state, St
       return ended.getCount() > 0
           && Files.exists(freezer.state)
           && Files.readAllLines(freezer.state).contains(freezer.settled);
+    }
+
+    public boolean hasEnded() {
+      return ended.getCount() == 0;
     }
 
     public void awaitEnd() throws InterruptedException {

@@ -1,5 +1,7 @@
 package dev.skein.host.net;
 
+import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 
 /// Changes of one nftables table, for [Nftables#commit]. The constants have the names of
@@ -56,6 +58,7 @@ public final class NftBatch {
   private static final int NFTA_SET_ELEM_LIST_SET_ID = 4;
   private static final int NFTA_SET_ELEM_KEY = 1;
   private static final int NFTA_SET_ELEM_DATA = 2;
+  private static final int NFTA_SET_ELEM_TIMEOUT = 4;
 
   /// An attribute holds 64 KiB.
   private static final int ELEMENTS_A_MESSAGE = 1000;
@@ -109,11 +112,12 @@ public final class NftBatch {
     this.table = table;
   }
 
-  NftBatch addTable() {
+  /// Adds the table, unless it exists.
+  public NftBatch addTable() {
     return add(NFT_MSG_NEWTABLE, NLM_F_CREATE, inTable());
   }
 
-  NftBatch deleteTable() {
+  public NftBatch deleteTable() {
     return add(NFT_MSG_DELTABLE, 0, inTable());
   }
 
@@ -158,6 +162,21 @@ public final class NftBatch {
         NFT_MSG_NEWSETELEM,
         NLM_F_CREATE,
         elements(map, new NetlinkBuffer().with(NFTA_LIST_ELEM, element)));
+  }
+
+  /// Adds an element to a named set, which the kernel removes after the timeout.
+  public NftBatch addElement(String set, byte[] key, Duration timeout) {
+    var millis = ByteBuffer.allocate(Long.BYTES).putLong(timeout.toMillis()).array();
+    var element = element(key).with(NFTA_SET_ELEM_TIMEOUT, millis);
+    return add(
+        NFT_MSG_NEWSETELEM,
+        NLM_F_CREATE,
+        elements(set, new NetlinkBuffer().with(NFTA_LIST_ELEM, element)));
+  }
+
+  /// Deletes all elements of a named set.
+  public NftBatch flushSet(String set) {
+    return add(NFT_MSG_DELSETELEM, 0, inTable().with(NFTA_SET_NAME, set));
   }
 
   /// Deletes an element of a named set or map. The key is as for [#addGoto].

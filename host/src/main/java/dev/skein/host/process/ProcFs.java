@@ -35,6 +35,12 @@ public final class ProcFs {
     return (long) (Double.parseDouble(seconds) * TICKS_PER_SECOND);
   }
 
+  /// The time since the machine started, with the times in which it was suspended. Setting the
+  /// clock does not change it.
+  public static long uptimeMillis() throws IOException {
+    return uptimeTicks() * (1000 / TICKS_PER_SECOND);
+  }
+
   /// The process with this number, dead or alive, if there is one.
   public static Optional<ProcessStat> stat(long pid) {
     return stat(PROC.resolve(Long.toString(pid)));

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime;
 
 import dev.skein.host.cgroup.Freezer;
+import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
@@ -25,6 +26,11 @@ import org.slf4j.event.Level;
 /// What runtimes have in common when each task has a [TaskDirectory], a log and a
 /// [ProcessContainment]. A subclass prepares, starts and adopts tasks, and puts them into [#tasks].
 public abstract class AbstractTaskRuntime<T extends StartedTask> implements TaskRuntime {
+
+  /// Why a task is fenced, and what ends that.
+  public static final String FENCED =
+      "the lease of its volumes has run out. Connect this node to their standby's node or to the"
+          + " leader";
 
   private static final Logger LOG = LoggerFactory.getLogger(AbstractTaskRuntime.class);
   private static final Duration RETRY = Duration.ofSeconds(5);
@@ -97,6 +103,27 @@ public abstract class AbstractTaskRuntime<T extends StartedTask> implements Task
   /// frozen anew.
   public Freezer.Freeze freeze(String taskId, Duration limit) throws IOException {
     return find(taskId).freeze(limit);
+  }
+
+  public ProcessContainment containment() {
+    return services.containment();
+  }
+
+  /// See [RuntimeDependencies#freezer].
+  public Freezer freezer(String taskId) throws IOException {
+    return services.freezer(taskId);
+  }
+
+  /// Lets a task run that [is fenced][Freezer#isFenced], also before it is adopted.
+  public void liftFence(String taskId) throws IOException {
+    var freezer = freezer(taskId);
+    var task = tasks.get(taskId);
+    if (task == null) {
+      freezer.unfence();
+      freezer.thaw();
+    } else {
+      task.liftFence(freezer);
+    }
   }
 
   @Override

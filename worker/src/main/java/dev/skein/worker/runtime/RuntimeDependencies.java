@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
@@ -60,6 +61,13 @@ public record RuntimeDependencies(
 
   public TaskDirectory directory(String taskId) {
     return new TaskDirectory(tasksDirectory.resolve(taskId));
+  }
+
+  /// Returns what freezes a task, which need not have started.
+  public Freezer freezer(String taskId) throws IOException {
+    return containment
+        .freezer(taskId)
+        .orElseThrow(() -> new IOException("this node has no cgroups, so it can't freeze a task"));
   }
 
   /// The directories of all tasks, without those that were set aside.

@@ -7,11 +7,13 @@ import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,6 +24,7 @@ public abstract class StartedTask {
 
   private static final Logger LOG = LoggerFactory.getLogger(StartedTask.class);
   private static final Duration RECENT = Duration.ofHours(24);
+  private static final Duration FENCE_POLL = Duration.ofMillis(100);
 
   protected final TaskDirectory directory;
   protected final TaskLog log;
@@ -29,6 +32,7 @@ public abstract class StartedTask {
   protected final CompletableFuture<TaskExit> exit = new CompletableFuture<>();
   private final RunningTask shared;
   private Freezer.@Nullable Freeze freeze;
+  private int fences;
 
   /// @param pid the main process, or 0 if unknown
   protected StartedTask(TaskSpec spec, long pid, TaskLog log, RuntimeDependencies services)
@@ -83,18 +87,26 @@ public abstract class StartedTask {
 
   synchronized Freezer.Freeze freeze(Duration limit) throws IOException {
     thaw();
-    var freezer = services.containment().freezer(id());
-    var begun =
-        freezer
-            .orElseThrow(
-                () -> new IOException("this node has no cgroups, so it can't freeze a task"))
-            .begin(limit);
+    var begun = services.freezer(id()).begin(limit);
     freeze = begun;
     return begun;
   }
 
-  /// Waits for the end of the latest freeze, and returns it; null if there was none.
-  Freezer.@Nullable Freeze awaitThaw() throws InterruptedException {
+  /// A freeze that has not ended goes on.
+  synchronized void liftFence(Freezer freezer) throws IOException {
+    fences++;
+    freezer.unfence();
+    if (freeze == null || freeze.hasEnded()) {
+      freezer.thaw();
+    }
+  }
+
+  private boolean isFenced() {
+    return runs() && services.containment().freezer(id()).filter(Freezer::isFenced).isPresent();
+  }
+
+  /// Waits for the end of the latest freeze and of a fence. Returns something else after each.
+  Object awaitThaw() throws InterruptedException {
     Freezer.Freeze latest;
     synchronized (this) {
       latest = freeze;
@@ -102,7 +114,15 @@ public abstract class StartedTask {
     if (latest != null) {
       latest.awaitEnd();
     }
-    return latest;
+    while (isFenced()) {
+      LockSupport.parkNanos(FENCE_POLL.toNanos());
+      if (Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+    }
+    synchronized (this) {
+      return Arrays.asList(latest, fences);
+    }
   }
 
   private synchronized void thaw() {
@@ -127,7 +147,12 @@ public abstract class StartedTask {
       throw new IllegalStateException(e);
     }
     thaw();
-    kill();
+    if (isFenced()) {
+      // Under cgroup v1, runc may thaw a container of which it has killed only the first process.
+      services.containment().killAll(id(), main(), TaskRuntime.KILL_TIMEOUT);
+    } else {
+      kill();
+    }
     try {
       return exit.get(TaskRuntime.KILL_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
     } catch (TimeoutException | ExecutionException e) {
@@ -149,6 +174,9 @@ public abstract class StartedTask {
     if (runs() && services.containment().oomKilled(id())) {
       warnings.add(
           TaskExit.OUT_OF_MEMORY + ". Raise the memory limit, or free memory on the node.");
+    }
+    if (isFenced()) {
+      warnings.add("it is frozen, because %s.".formatted(AbstractTaskRuntime.FENCED));
     }
     return warnings;
   }

@@ -104,7 +104,7 @@ public interface TaskRuntime extends AutoCloseable {
     throw new RuntimeRejection(kind().plural() + " have no console: use skein exec");
   }
 
-  /// Waits while a volume job has frozen the task. Returns something else after each freeze.
+  /// Waits while the task is frozen or fenced. Returns something else after each freeze.
   default @Nullable Object awaitThaw(String taskId) throws InterruptedException {
     return null;
   }

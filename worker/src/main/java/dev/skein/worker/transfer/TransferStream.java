@@ -66,6 +66,17 @@ public final class TransferStream implements Closeable {
     gotOn.run();
   }
 
+  /// Fails a read sooner than usual if the other node sends no sign of life.
+  public void limitSilence(Duration limit) throws IOException {
+    socket.setSoTimeout((int) limit.toMillis());
+  }
+
+  /// Sends a few bytes, which do not wait for the node's rate.
+  public void sendAtOnce(byte[] bytes) throws IOException {
+    var frame = ByteBuffer.allocate(Integer.BYTES + bytes.length).put(Integer.BYTES, bytes);
+    write(frame.array(), bytes.length);
+  }
+
   /// Sends all of a stream.
   ///
   /// @param bytesPerSecond a limit besides the node's; 0 for none

@@ -37,6 +37,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -100,7 +101,13 @@ public final class VmRuntime implements TaskRuntime {
     return new VmDirectory(directory.resolve("machines").resolve(taskId));
   }
 
-  private synchronized ProcessRuntime processes() throws IOException {
+  /// Whether the task is a VM, which may be only prepared, or not yet adopted.
+  public boolean isMachine(String taskId) {
+    return Files.exists(directory(taskId).path());
+  }
+
+  /// The runtime of the VMs' processes.
+  public synchronized ProcessRuntime processes() throws IOException {
     var present = supervisor;
     if (present == null) {
       Files.createDirectories(directory.resolve("machines"));
@@ -400,8 +407,7 @@ public final class VmRuntime implements TaskRuntime {
     if (present == null || vm == null) {
       return null;
     }
-    var _ = present.awaitThaw(taskId);
-    return vm.fileSystems(clock).awaitThaw();
+    return Arrays.asList(present.awaitThaw(taskId), vm.fileSystems(clock).awaitThaw());
   }
 
   @Override

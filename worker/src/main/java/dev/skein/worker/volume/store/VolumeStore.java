@@ -59,6 +59,7 @@ public final class VolumeStore {
   private @Nullable Map<String, Set<String>> held;
   private volatile @Nullable Path required;
   private volatile UnaryOperator<String> replicas = _ -> "";
+  private volatile Admission admission = _ -> () -> {};
   private volatile Runnable changed = () -> {};
   private volatile Runnable disksListener = () -> {};
 
@@ -207,8 +208,17 @@ public final class VolumeStore {
     void close();
   }
 
+  /// Has the last word on the start of a container. It may wait, and throws to refuse.
+  public interface Admission {
+    Start admit(String taskId) throws IOException;
+  }
+
+  public void admitBy(Admission next) {
+    admission = next;
+  }
+
   /// Lets a container count as running while it starts. Throws if a job has sealed or taken one of
-  /// its volumes since [#acquire].
+  /// its volumes since [#acquire], or if the [Admission] refuses.
   public Start start(String taskId) throws IOException {
     // This comes first: a job seals and then looks here, so one of the two sees the other.
     starting.add(taskId);
@@ -220,11 +230,15 @@ public final class VolumeStore {
           throw new IOException("volume " + name + " was moved or replaced meanwhile");
         }
       }
+      var admitted = admission.admit(taskId);
+      return () -> {
+        admitted.close();
+        starting.remove(taskId);
+      };
     } catch (IOException | RuntimeException e) {
       starting.remove(taskId);
       throw e;
     }
-    return () -> starting.remove(taskId);
   }
 
   public boolean isStarting(String taskId) {
@@ -361,6 +375,14 @@ public final class VolumeStore {
   /// The tasks that have the volume.
   public List<String> users(String name) throws IOException {
     return entries(root.resolve(name).resolve("users"));
+  }
+
+  /// The tasks that have or had one of the volumes. Only the first call reads the disk.
+  public List<String> holders(List<String> names) throws IOException {
+    return held().entrySet().stream()
+        .filter(task -> names.stream().anyMatch(task.getValue()::contains))
+        .map(Map.Entry::getKey)
+        .toList();
   }
 
   static List<String> entries(Path directory) throws IOException {

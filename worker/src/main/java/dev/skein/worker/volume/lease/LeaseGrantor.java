@@ -1,0 +1,98 @@
+package dev.skein.worker.volume.lease;
+
+import dev.skein.host.file.ChecksummedFile;
+import dev.skein.proto.v1.PromisedLease;
+import dev.skein.proto.v1.VolumeRequest;
+import dev.skein.worker.transfer.NodeTransfers;
+import dev.skein.worker.transfer.TransferStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Keeps the [StandbyPromise]s of this node. A thread for each promise keeps a link to the owner,
+/// and answers there without the lock or the disk. Thread-safe.
+final class LeaseGrantor implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LeaseGrantor.class);
+  private static final Duration REDIAL = Duration.ofMillis(500);
+
+  /// After the owner has said that it holds no such lease.
+  private static final Duration REDIAL_REFUSED = Duration.ofSeconds(5);
+
+  private final Path directory;
+  private final NodeTransfers transfers;
+  private final Map<String, StandbyPromise> promises = new ConcurrentHashMap<>();
+  private final Map<String, LeaseLink> links = new ConcurrentHashMap<>();
+  private volatile boolean closed;
+
+  /// Goes on with the promises in the directory.
+  LeaseGrantor(Path directory, NodeTransfers transfers) throws IOException {
+    this.directory = directory;
+    this.transfers = transfers;
+    ChecksummedFile.readAll(directory, NodeLeases::isRecord, PromisedLease::parseFrom)
+        .forEach(record -> put(record.getStandbyId(), new StandbyPromise(record)));
+  }
+
+  /// The change counts at once, and is on the disk when this returns.
+  synchronized void change(String id, UnaryOperator<StandbyPromise> change) throws IOException {
+    var next = change.apply(promise(id));
+    if (next.equals(StandbyPromise.NONE)) {
+      promises.remove(id);
+      var link = links.get(id);
+      if (link != null) {
+        link.close();
+      }
+      Files.deleteIfExists(directory.resolve(id));
+      return;
+    }
+    put(id, next);
+    var file = Files.createDirectories(directory).resolve(id);
+    var bytes = next.record().toBuilder().setStandbyId(id).build().toByteArray();
+    // A repeated promise must not fail on a full disk.
+    if (!Files.exists(file) || !Arrays.equals(bytes, ChecksummedFile.read(file))) {
+      ChecksummedFile.write(file, bytes, true);
+    }
+  }
+
+  private StandbyPromise promise(String id) {
+    return closed ? StandbyPromise.NONE : promises.getOrDefault(id, StandbyPromise.NONE);
+  }
+
+  private void put(String id, StandbyPromise next) {
+    var before = promises.put(id, next);
+    if (next.record().hasOwner() && (before == null || !before.record().hasOwner())) {
+      Thread.ofPlatform().daemon().name("lease-grantor").start(() -> keepLink(id));
+    }
+  }
+
+  private void keepLink(String id) {
+    var request = VolumeRequest.newBuilder().setJobId(id).setLease(true).build();
+    for (var record = promise(id).record(); record.hasOwner(); record = promise(id).record()) {
+      try (var stream = transfers.link(record.getOwner(), request)) {
+        var link = new LeaseLink(stream);
+        links.put(id, link);
+        while (promise(id).record().getOwner().equals(record.getOwner())) {
+          link.answerNext(() -> promise(id).verdict());
+        }
+      } catch (IOException e) {
+        LOG.debug("standby {} has no link to its owner: {}", id, e.getMessage());
+        LockSupport.parkNanos(
+            (e instanceof TransferStream.Refusal ? REDIAL_REFUSED : REDIAL).toNanos());
+      }
+    }
+    links.remove(id);
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    links.values().forEach(LeaseLink::close);
+  }
+}

@@ -1,0 +1,314 @@
+package dev.skein.worker.volume.lease;
+
+import dev.skein.host.file.ChecksummedFile;
+import dev.skein.host.process.IoRunnable;
+import dev.skein.host.process.ProcFs;
+import dev.skein.model.GoDuration;
+import dev.skein.model.StandbySettings;
+import dev.skein.proto.v1.HeldLease;
+import dev.skein.proto.v1.LeaseVerdict;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeLeasesGrpc;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeReport;
+import dev.skein.proto.v1.VolumeRequest;
+import dev.skein.worker.agent.session.LeaderCalls;
+import dev.skein.worker.transfer.NodeTransfers;
+import dev.skein.worker.transfer.TransferStream;
+import dev.skein.worker.volume.store.VolumeStore;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Runs the [OwnerLease]s of this node, and carries out their effects. It has a thread while it has
+/// leases. Thread-safe; nothing is written to a disk under its lock.
+final class LeaseHolder implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LeaseHolder.class);
+
+  private final Path directory;
+  private final VolumeStore store;
+  private final NodeTransfers transfers;
+  private final LeaderCalls leader;
+  private final Consumer<VolumeReport> reports;
+  private final TaskFences fences;
+  private final Map<String, Lease> leases = new ConcurrentHashMap<>();
+  private boolean ticking;
+  private boolean closed;
+  private String loggedFailure = "";
+
+  private static final class Lease {
+    final HeldLease record;
+    final OwnerLease machine;
+    @Nullable LeaseLink link;
+
+    Lease(HeldLease record, long deadline) {
+      this.record = record;
+      machine = new OwnerLease(deadline);
+    }
+
+    String id() {
+      return record.getRequest().getStandbyId();
+    }
+
+    List<String> volumes() {
+      return record.getRequest().getVolumesList();
+    }
+  }
+
+  /// Takes over the leases in the directory. Their tasks keep their deadlines.
+  LeaseHolder(Path directory, NodeLeases.Parts parts, TaskFences.Supervisors runtimes)
+      throws IOException {
+    this.directory = directory;
+    store = parts.containers().volumes();
+    transfers = parts.transfers();
+    leader = parts.leader();
+    reports = parts.reports();
+    fences = new TaskFences(parts.daemonId(), runtimes, this::thawed);
+    for (var record :
+        ChecksummedFile.readAll(directory, NodeLeases::isRecord, HeldLease::parseFrom)) {
+      leases.put(record.getRequest().getStandbyId(), new Lease(record, 0));
+    }
+  }
+
+  /// Begins to renew the leases, unless there are none. Doesn't block.
+  synchronized void start() {
+    if (!ticking && !leases.isEmpty()) {
+      ticking = true;
+      Thread.ofPlatform().daemon().name("volume-leases").start(this::tickWhileHeld);
+      Thread.ofVirtual().name("lease-port").start(this::listen);
+    }
+  }
+
+  private void listen() {
+    try {
+      transfers.serveLeases(this::serve);
+    } catch (IOException e) {
+      LOG.warn("only the leader can renew the leases of volumes for now: {}", e.getMessage());
+    }
+  }
+
+  void hold(VolumeOrder order) throws IOException {
+    var job = order.getJob();
+    transfers.serveLeases(this::serve);
+    if (!leases.containsKey(job.getId())) {
+      var record = HeldLease.newBuilder();
+      record.getRequestBuilder().setStandbyId(job.getId()).addAllVolumes(job.getVolumesList());
+      record.getStandbyBuilder().setNodeId(job.getTargetNodeId()).setName(order.getTargetName());
+      var file = Files.createDirectories(directory).resolve(job.getId());
+      ChecksummedFile.write(file, record.build().toByteArray(), true);
+      leases.put(job.getId(), new Lease(record.build(), OwnerLease.first(job, now())));
+    }
+    start();
+    enforce();
+  }
+
+  /// Waits until all leases of a task's volumes hold, and fences the task before it starts.
+  VolumeStore.Start admit(String taskId) throws IOException {
+    var end = now() + StandbySettings.LEASE.toMillis();
+    for (var needed = leasesOf(taskId); !needed.isEmpty(); needed = leasesOf(taskId)) {
+      var expired = expired(needed);
+      if (expired == null) {
+        enforce();
+        // Only now the task has a process, and so a network.
+        return this::tryEnforce;
+      } else if (now() >= end) {
+        throw new IOException("the task can't start: " + why(expired));
+      }
+      LockSupport.parkNanos(OwnerLease.TICK.toNanos());
+    }
+    return () -> {};
+  }
+
+  private List<Lease> leasesOf(String taskId) throws IOException {
+    var found = new ArrayList<Lease>();
+    for (var lease : leases.values()) {
+      if (store.holders(lease.volumes()).contains(taskId)) {
+        found.add(lease);
+      }
+    }
+    return found;
+  }
+
+  private synchronized @Nullable Lease expired(List<Lease> needed) {
+    return needed.stream().filter(it -> it.machine.deadline() <= now()).findFirst().orElse(null);
+  }
+
+  private static String why(Lease lease) {
+    return "neither node %s, which has the standby of volume %s, nor the leader renewed its lease"
+        .formatted(lease.record.getStandby().getName(), String.join(", ", lease.volumes()));
+  }
+
+  /// The leader can't be told earlier: it would have renewed the lease.
+  private void thawed(String taskId, Duration frozen) {
+    try {
+      for (var lease : leasesOf(taskId)) {
+        var error =
+            "the tasks were frozen for %s, because %s"
+                .formatted(GoDuration.format(frozen.toNanos()), why(lease));
+        reports.accept(
+            VolumeReport.newBuilder()
+                .setJobId(lease.id())
+                .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
+                .setError(error)
+                .build());
+      }
+    } catch (IOException e) {
+      LOG.debug("the leader does not hear that task {} was frozen", taskId, e);
+    }
+  }
+
+  void depose(VolumeJob failover) throws IOException {
+    for (var lease : leases.values()) {
+      if (!Collections.disjoint(lease.volumes(), failover.getVolumesList())) {
+        feed(lease, OwnerLease::depose);
+      }
+    }
+    kill(failover.getVolumesList());
+  }
+
+  private void kill(List<String> volumes) throws IOException {
+    for (var taskId : store.holders(volumes)) {
+      fences.kill(taskId);
+    }
+  }
+
+  private void tickWhileHeld() {
+    while (tick()) {
+      LockSupport.parkNanos(OwnerLease.TICK.toNanos());
+    }
+  }
+
+  private synchronized boolean tick() {
+    leases.values().forEach(lease -> feed(lease, machine -> machine.tick(now())));
+    tryEnforce();
+    ticking = !closed && !leases.isEmpty();
+    return ticking;
+  }
+
+  /// Gives each task the earliest deadline of its leases.
+  private synchronized void enforce() throws IOException {
+    var deadlines = new HashMap<String, Long>();
+    for (var lease : leases.values()) {
+      for (var taskId : store.holders(lease.volumes())) {
+        deadlines.merge(taskId, lease.machine.deadline(), Math::min);
+      }
+    }
+    if (!closed) {
+      fences.apply(deadlines);
+    }
+  }
+
+  private synchronized void tryEnforce() {
+    try {
+      enforce();
+      loggedFailure = "";
+    } catch (IOException e) {
+      if (!loggedFailure.equals(e.toString())) {
+        loggedFailure = e.toString();
+        LOG.warn("the fence of a task does not follow its lease: {}", loggedFailure);
+      }
+    }
+  }
+
+  private synchronized void feed(Lease lease, Function<OwnerLease, List<OwnerLease.Effect>> event) {
+    for (var effect : closed ? List.<OwnerLease.Effect>of() : event.apply(lease.machine)) {
+      switch (effect) {
+        case OwnerLease.AskStandby(var sentAt) -> askStandby(lease, sentAt);
+        case OwnerLease.AskLeader(var sentAt) -> beside(lease, () -> askLeader(lease, sentAt));
+        case OwnerLease.Extend _ -> tryEnforce();
+        case OwnerLease.Kill _ -> beside(lease, () -> kill(lease.volumes()));
+        case OwnerLease.Release _ -> release(lease);
+      }
+    }
+  }
+
+  /// The lease's next request repeats work that fails.
+  private static void beside(Lease lease, IoRunnable work) {
+    Runnable logged =
+        () -> {
+          try {
+            work.run();
+          } catch (IOException e) {
+            LOG.debug("the lease of standby {}: {}", lease.id(), e.getMessage());
+          }
+        };
+    Thread.ofVirtual().name("volume-lease").start(logged);
+  }
+
+  private void askStandby(Lease lease, long sentAt) {
+    if (lease.link == null || !lease.link.ask(sentAt)) {
+      feed(lease, it -> it.standbyAnswered(sentAt, LeaseVerdict.LEASE_VERDICT_WAIT, now()));
+    }
+  }
+
+  private void askLeader(Lease lease, long sentAt) throws IOException {
+    var request = lease.record.getRequest();
+    var answer = leader.ask(VolumeLeasesGrpc::newBlockingStub, stub -> stub.renew(request));
+    feed(lease, machine -> machine.leaderAnswered(sentAt, answer.getVerdict()));
+  }
+
+  /// The record goes last, so that a crash leaves no task with a deadline that nobody moves.
+  private void release(Lease lease) {
+    leases.remove(lease.id());
+    tryEnforce();
+    if (lease.link != null) {
+      lease.link.close();
+    }
+    beside(lease, () -> Files.deleteIfExists(directory.resolve(lease.id())));
+  }
+
+  private void serve(String nodeId, VolumeRequest request, TransferStream stream)
+      throws IOException {
+    var lease = leases.get(request.getJobId());
+    if (lease == null || !lease.record.getStandby().getNodeId().equals(nodeId)) {
+      stream.end("it holds no lease for this standby");
+      return;
+    }
+    var link = new LeaseLink(stream);
+    try {
+      relink(lease, _ -> link);
+      while (true) {
+        var answer = link.awaitAnswer();
+        feed(lease, machine -> machine.standbyAnswered(answer.sentAt(), answer.verdict(), now()));
+      }
+    } finally {
+      relink(lease, present -> link.equals(present) ? null : present);
+    }
+  }
+
+  private synchronized void relink(Lease lease, UnaryOperator<@Nullable LeaseLink> change) {
+    lease.link = change.apply(lease.link);
+    feed(lease, machine -> machine.renew(now()));
+  }
+
+  private static long now() {
+    try {
+      return ProcFs.uptimeMillis();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /// The tasks run until their deadlines, unless the next daemon renews the leases.
+  @Override
+  public synchronized void close() throws IOException {
+    closed = true;
+    fences.close();
+  }
+}

@@ -1,0 +1,114 @@
+package dev.skein.worker.volume.lease;
+
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeReport;
+import dev.skein.worker.agent.session.LeaderCalls;
+import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.transfer.NodeTransfers;
+import dev.skein.worker.vm.VmRuntime;
+import dev.skein.worker.volume.job.StandbyLeases;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The leases that a node holds as an owner, and those that it renews for others. Without any, it
+/// has no thread, port or process. Thread-safe.
+public final class NodeLeases implements StandbyLeases, AutoCloseable {
+  /// The directory of the records, within the worker's.
+  public static final String RECORDS = "leases";
+
+  private static final Logger LOG = LoggerFactory.getLogger(NodeLeases.class);
+
+  private final ContainerRuntime containers;
+  private final LeaseHolder holder;
+  private final LeaseGrantor grantor;
+
+  /// What the leases use.
+  ///
+  /// @param directory the worker's
+  /// @param reports tells the leader, if there is one; must not block
+  public record Parts(
+      Path directory,
+      String daemonId,
+      ContainerRuntime containers,
+      VmRuntime machines,
+      NodeTransfers transfers,
+      LeaderCalls leader,
+      Consumer<VolumeReport> reports) {}
+
+  /// Goes on at once with the leases of an earlier daemon. That needs neither a manager nor the
+  /// takeover of the tasks.
+  public NodeLeases(Parts parts) throws IOException {
+    containers = parts.containers();
+    var records = parts.directory().resolve(RECORDS);
+    holder =
+        new LeaseHolder(records.resolve("held"), parts, supervisors(containers, parts.machines()));
+    grantor = new LeaseGrantor(records.resolve("promised"), parts.transfers());
+    containers.volumes().admitBy(holder::admit);
+    holder.start();
+  }
+
+  private static TaskFences.Supervisors supervisors(
+      ContainerRuntime containers, VmRuntime machines) {
+    return taskId -> machines.isMachine(taskId) ? machines.processes() : containers;
+  }
+
+  /// Kills what still runs on the leases of a node that has left its swarm, and ends the watchdog.
+  public static void abandon(String daemonId, ContainerRuntime containers, VmRuntime machines)
+      throws IOException {
+    new TaskFences(daemonId, supervisors(containers, machines), (_, _) -> {}).abandon();
+  }
+
+  /// A record is named by its standby's id. Unfinished and damaged files have a suffix.
+  static boolean isRecord(String name) {
+    return !name.contains(".");
+  }
+
+  @Override
+  public void hold(VolumeOrder standby) throws IOException {
+    if (containers.containment().freezer(standby.getJob().getId()).isEmpty()) {
+      throw new IOException(
+          "node %s can't fence its tasks, because it has no cgroups to freeze them: run its daemon as root"
+              .formatted(standby.getSourceName()));
+    }
+    holder.hold(standby);
+  }
+
+  @Override
+  public void promise(VolumeOrder standby) throws IOException {
+    grantor.change(standby.getJob().getId(), promise -> promise.promised(standby));
+  }
+
+  @Override
+  public void refuse(String standbyId) throws IOException {
+    grantor.change(standbyId, StandbyPromise::refused);
+  }
+
+  @Override
+  public void resume(String standbyId) throws IOException {
+    grantor.change(standbyId, StandbyPromise::resumed);
+  }
+
+  @Override
+  public void forget(String standbyId) throws IOException {
+    grantor.change(standbyId, _ -> StandbyPromise.NONE);
+  }
+
+  @Override
+  public void depose(VolumeJob failover) throws IOException {
+    holder.depose(failover);
+  }
+
+  @Override
+  public void close() {
+    grantor.close();
+    try {
+      holder.close();
+    } catch (IOException e) {
+      LOG.debug("cannot close the gates of the leases", e);
+    }
+  }
+}

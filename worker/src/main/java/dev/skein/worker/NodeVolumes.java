@@ -22,10 +22,10 @@ import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.copy.RsyncCopier;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
-import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VmMigrator;
 import dev.skein.worker.volume.job.VolumeJobExecutor;
 import dev.skein.worker.volume.job.VolumeQueryHandler;
+import dev.skein.worker.volume.lease.NodeLeases;
 import dev.skein.worker.volume.restic.ResticBackups;
 import dev.skein.worker.volume.round.RoundCopier;
 import dev.skein.worker.volume.store.DiscardedDisks;
@@ -53,6 +53,7 @@ final class NodeVolumes implements AutoCloseable {
   private final LeaderCalls leader;
   private final VolumeStore store;
   private final VolumeGuard guard;
+  private final NodeLeases leases;
   private final VolumeJobExecutor site;
   private final VolumeQueryHandler questions;
   private final VolumeWatcher watcher;
@@ -71,6 +72,16 @@ final class NodeVolumes implements AutoCloseable {
     var containers = runtimes.containers();
     store = containers.volumes();
     guard = store.guard();
+    leases =
+        new NodeLeases(
+            new NodeLeases.Parts(
+                config.directory(),
+                config.daemonId(),
+                containers,
+                runtimes.machines(),
+                transfers,
+                leader,
+                this::send));
     var staging = staging(config, containers, runtimes.machines()::runs);
     var parts =
         new VolumeJobExecutor.Parts(
@@ -81,7 +92,7 @@ final class NodeVolumes implements AutoCloseable {
                 transfers,
                 staging,
                 job -> new VolumeFreezer(containers, runtimes.machines(), job, config.clock())),
-            noLeases(),
+            leases,
             migrator,
             new ResticBackups(
                 containers,
@@ -94,16 +105,6 @@ final class NodeVolumes implements AutoCloseable {
     site = new VolumeJobExecutor(parts);
     questions = new VolumeQueryHandler(site, parts);
     watcher = new VolumeWatcher(containers);
-  }
-
-  private static StandbyLeases noLeases() {
-    return (StandbyLeases)
-        java.lang.reflect.Proxy.newProxyInstance(
-            StandbyLeases.class.getClassLoader(),
-            new Class<?>[] {StandbyLeases.class},
-            (_, _, _) -> {
-              throw new IOException("this build has no leases");
-            });
   }
 
   private static VolumeStaging staging(
@@ -257,5 +258,6 @@ final class NodeVolumes implements AutoCloseable {
     answering.shutdownNow();
     questions.close();
     site.close();
+    leases.close();
   }
 }

@@ -1,5 +1,5 @@
 /// A node's volumes. `store` has their directories, and `job` does the node's part of moves,
-/// backups and restores.
+/// backups, restores, standbys and failovers.
 ///
 /// 1. `VolumeJobExecutor` takes the leader's orders. `JobStep` lists the repeatable steps of each
 ///    phase, and `VolumeJobStateMachine` decides which step runs and what is reported.
@@ -7,6 +7,10 @@
 ///    rsync, over the port of `worker.transfer`, and `restic` writes and reads backups.
 /// 3. The source's seal is on its disk, where `VolumeGuard` reads it for each container. Only an
 ///    order that shows the job as undone lifts the seal, and never the absence of an order.
+/// 4. A standby is a job that repeats (`StandbySteps`). Its node fetches each round through
+///    `round`, `freeze` stops the owner's tasks for the round's instant, and `standby` computes and
+///    applies the changes. A move or a failover displaces the rounds, and takes the copy only when
+///    it switches. `lease` keeps the former owner from serving after a failover.
 @NullMarked
 package dev.skein.worker.volume;
 

@@ -47,7 +47,7 @@ record StandbyCopies(VolumeStaging staging) {
       return;
     }
     var copy = copy(job);
-    if (!staging.isComplete(job) && copy.round() != null) {
+    if (copy.round() != null) {
       staging.standbys().stage(job, copy.volumes());
     }
     staging.standbys().delete(job.getStandbyId());

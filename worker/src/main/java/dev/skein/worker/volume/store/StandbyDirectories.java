@@ -9,8 +9,7 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /// The directories of standbys: `.standby/JOB` on a standby's node, and `.spool/JOB` on the owner.
-/// A complete copy leaves its directory by one rename, so a crash never parts its volumes.
-/// Thread-safe for different standbys; calls block.
+/// Each call can be repeated. Thread-safe for different standbys; calls block.
 public final class StandbyDirectories {
   static final String COPIES = ".standby";
   static final String SPOOLS = ".spool";
@@ -55,13 +54,19 @@ public final class StandbyDirectories {
     }
   }
 
-  /// Makes a standby's complete copies the staging directory of the job that takes them.
+  /// Moves a standby's complete copies into the staging directory of the job that takes them. Each
+  /// replaces the empty directory that reserves its name, so that the name is never free.
   public void stage(VolumeJob job, Path copies) throws IOException {
-    staging.sanitize(job, copies);
-    staging.markKept(copies, job.toBuilder().clearKeepOld().build());
-    staging.discard(job);
-    disk.makeDirectory(store.root().resolve(VolumeGuard.STAGING));
-    disk.rename(copies, staging.staging(job));
+    var staged = staging.staging(job);
+    var left =
+        job.getVolumesList().stream()
+            .filter(name -> !staging.isComplete(job) || Files.exists(copies.resolve(name)))
+            .toList();
+    staging.sanitize(job.toBuilder().clearVolumes().addAllVolumes(left).build(), copies);
+    staging.markComplete(job);
+    for (var name : left) {
+      disk.rename(copies.resolve(name), staged.resolve(name));
+    }
   }
 
   /// Makes old copies of a standby's complete copies, unless they have left.

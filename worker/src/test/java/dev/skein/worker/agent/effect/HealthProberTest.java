@@ -175,6 +175,23 @@ final class HealthProberTest {
   }
 
   @Test
+  void aTaskThatIsFrozenDuringEveryProbeCanStillFail() throws Exception {
+    runtime =
+        new SimulatedRuntime() {
+          @Override
+          public CommandResult exec(String taskId, List<String> command, java.time.Duration limit) {
+            return new CommandResult(0, true, "");
+          }
+
+          @Override
+          public Object awaitThaw(String taskId) {
+            return new Object();
+          }
+        };
+    assertThat(probe("CMD", "true").healthy()).isFalse();
+  }
+
+  @Test
   void anIpv6AddressIsNamedInBrackets() throws Exception {
     var loopback = InetAddress.ofLiteral("::1");
     assumeTrue(NetworkInterface.getByInetAddress(loopback) != null, "there is no IPv6 here");

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.Programs;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CopyRequest;
@@ -27,12 +28,16 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.AnnotatedElementContext;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.io.TempDirFactory;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class VolumeStagingTest {
   private static final InstantSource CLOCK = InstantSource.fixed(Instant.EPOCH);
@@ -229,6 +234,104 @@ class VolumeStagingTest {
           }
           hasOldCopies();
         });
+  }
+
+  /// Makes the copies of a standby, each with a part that does not belong there.
+  private Path standby() throws IOException {
+    var copies = staging.standbys().directory("standby1").resolve("volumes");
+    for (var name : NAMES) {
+      var data = Files.createDirectories(copies.resolve(name).resolve("_data"));
+      Files.writeString(data.resolve("f"), "new");
+      Files.createSymbolicLink(data.resolveSibling("seed"), Path.of("/etc/passwd"));
+      var description = Volume.newBuilder().putLabels("team", "red").putOptions("device", "/");
+      ChecksummedFile.write(
+          data.resolveSibling("volume"), description.build().toByteArray(), false);
+    }
+    return copies;
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aFailoverPlacesItsStandbyWhereverItDiesAndKeepsWhatIsInTheWay(boolean isInTheWay)
+      throws IOException {
+    var failover = RESTORE.toBuilder().setStandbyId("standby1").build();
+    crashEverywhere(
+        () -> {
+          if (isInTheWay) {
+            fill("ended");
+          }
+          standby();
+        },
+        List.of(
+            () -> staging.reserve(failover),
+            () -> {
+              var standbys = staging.standbys();
+              standbys.stage(failover, standbys.directory("standby1").resolve("volumes"));
+              staging.place(failover);
+            }),
+        () -> {
+          if (Files.exists(staging.staging(failover).resolve("wal"))) {
+            neverEmpty();
+          }
+        },
+        () -> {
+          for (var name : NAMES) {
+            var volume = store.acquire(named(name), "next", "/d");
+            assertThat(Path.of(volume.getMountpoint(), "f")).hasContent("new");
+            assertThat(volume.getLabelsMap()).containsEntry("team", "red");
+            assertThat(volume.getOptionsMap()).isEmpty();
+            assertThat(VolumeStore.entries(root.resolve(name))).doesNotContain("seed");
+          }
+          assertThat(spares()).hasSize(isInTheWay ? 2 : 0).noneMatch(RetiredVolume::hasExpiresAt);
+          for (var copy : spares()) {
+            assertThat(Path.of(copy.getPath(), "_data", "f")).hasContent("old");
+          }
+        });
+  }
+
+  @Test
+  void aStandbyDisplacesNoVolumeThatIsInUse() throws IOException {
+    var failover = RESTORE.toBuilder().setStandbyId("standby1").build();
+    fill("user");
+    staging.reserve(failover);
+    running.add("user");
+    assertThatThrownBy(() -> staging.reserve(failover)).hasMessageContaining("stop it first");
+    staging.standbys().stage(failover, standby());
+    assertThatThrownBy(() -> staging.place(failover)).hasMessageContaining("stop it first");
+    assertThat(root.resolve("db/_data/f")).hasContent("old");
+  }
+
+  @Test
+  void aCopyIntoAVolumeChangesItsMarkAlsoWhileItLasts() throws IOException {
+    fill("user");
+    var guard = store.guard();
+    var before = guard.copyMark("db");
+    var copy = CopyRequest.newBuilder().setVolume("db");
+    new VolumeFileAccess(store).run(copy.build(), _ -> {});
+    assertThat(guard.copyMark("db")).isEqualTo(before);
+    new VolumeFileAccess(store)
+        .run(
+            copy.setInward(true).build(),
+            _ -> assertThat(guard.copyMark("db")).isNotEqualTo(guard.copyMark("db")));
+    assertThat(guard.copyMark("db")).isEqualTo(guard.copyMark("db")).isNotEqualTo(before);
+  }
+
+  @Test
+  void twoJobsFreezeTheTasksOfAVolumeInTurn() throws Exception {
+    var guard = store.guard();
+    guard.beginFreeze(NAMES);
+    guard.beginFreeze(List.of("other"));
+    var second =
+        new FutureTask<>(
+            () -> {
+              guard.beginFreeze(List.of("wal"));
+              return true;
+            });
+    var thread = Thread.ofPlatform().start(second);
+    Polling.until(Duration.ofSeconds(30), () -> thread.getState() == Thread.State.WAITING);
+    assertThat(second).isNotDone();
+    guard.endFreeze(NAMES);
+    assertThat(second.get(30, TimeUnit.SECONDS)).isTrue();
   }
 
   @Test

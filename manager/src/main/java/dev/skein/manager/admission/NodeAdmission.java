@@ -16,6 +16,7 @@ import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
@@ -64,7 +65,7 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
   private static List<String> stoppedReplicas(ClusterState state, Node node, Instant now) {
     var warnings = new ArrayList<String>();
     for (var group : DrainMovePlanner.groups(state, node, now)) {
-      if (!group.tasks().isEmpty()) {
+      if (!group.tasks().isEmpty() && !VolumeJobs.drainMoves(state, node, group.volumes())) {
         warnings.add(
             "the drain stops %s until node %s is active again, because the data in %s stays there; add --move-volumes to take the data to another node"
                 .formatted(
@@ -89,10 +90,10 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
         warnings.addAll(MountWarnings.ofDrain(state, node));
       }
     }
-    if (!node.getSpec().getMoveVolumes()) {
+    if (!node.hasDrainStartedAt()) {
       return warnings;
     }
-    for (var group : DrainMovePlanner.groups(state, node, now)) {
+    for (var group : DrainMovePlanner.moving(state, node, now)) {
       var obstacle =
           warnings.size() < WARNINGS_MAX
               ? DrainMovePlanner.obstacle(state, node, group, now)

@@ -9,6 +9,7 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
@@ -21,6 +22,7 @@ import dev.skein.proto.v1.Restoration;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
@@ -133,7 +135,15 @@ public final class RestoredState {
     }
     UnaryOperator<String> renamed = id -> replacedIds.contains(id) ? self.getId() : id;
     for (var job : backup.state().objects(Kinds.VOLUME_JOB).values()) {
-      changes.addChanges(restored(job, renamed, request.getDropNodes(), restoration));
+      if (!StandbySettings.isStandby(job) || VolumeJobs.isFinished(job)) {
+        changes.addChanges(restored(job, renamed, request.getDropNodes(), restoration));
+      } else if (replacedIds.contains(job.getTargetNodeId())) {
+        // Other standbys go on, or allow a failover. None may copy the new manager's empty volume.
+        var ended = job.toBuilder().setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_DONE);
+        ended.setPhaseSince(restoration.getRestoredAt()).setMessage("the swarm was restored");
+        changes.addChanges(
+            ChangeSets.update(Kinds.VOLUME_JOB, ended.setTargetNodeId(self.getId()).build()));
+      }
     }
     for (var stack : backup.state().objects(Kinds.STACK).values()) {
       if (stack.hasExpiry()) {
@@ -152,7 +162,8 @@ public final class RestoredState {
     return applied.state();
   }
 
-  /// Returns the node's claims for the services whose volumes there have a backup setting.
+  /// Returns the node's claims for the services whose volumes there have a backup or standby
+  /// setting.
   private static List<VolumeClaim> backedUp(ClusterState state, Node node) {
     var services =
         VolumeGroup.allOn(state, node.getId()).stream()
@@ -170,7 +181,8 @@ public final class RestoredState {
 
   private static boolean hasSetting(ClusterState state, VolumeClaim claim) {
     var service = state.serviceByName(claim.getService());
-    return service != null && service.getSpec().hasVolumeBackup();
+    return service != null
+        && (service.getSpec().hasVolumeBackup() || service.getSpec().hasStandby());
   }
 
   /// The lost swarm may have continued a job. Undoing a move or a restore could then unseal an

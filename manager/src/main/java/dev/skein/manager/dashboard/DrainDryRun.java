@@ -35,7 +35,6 @@ import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateOrder;
-import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
@@ -69,9 +68,7 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
     var steps = new ArrayList<DrainPreview.Step>();
     var targets = new MoveTargets(context.state);
     var moves = migrations(targets);
-    if (moveVolumes) {
-      volumeMoves(targets).forEach(moves::putIfAbsent);
-    }
+    volumeMoves(targets).forEach(moves::putIfAbsent);
     var held = new TreeSet<String>(ViewText::compare);
     var budgets = new HashMap<String, Long>();
     for (var task : tasks) {
@@ -149,11 +146,13 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
   /// Returns the outcomes for replicas with volumes, by task id.
   private Map<String, DrainPreview.Step.Builder> volumeMoves(MoveTargets targets) {
     var moves = new HashMap<String, DrainPreview.Step.Builder>();
-    for (var group : DrainMovePlanner.groups(context.state, node, context.now)) {
-      var obstacle = DrainMovePlanner.obstacle(context.state, node, group, context.now);
+    var asked =
+        node.toBuilder().setSpec(node.getSpec().toBuilder().setMoveVolumes(moveVolumes)).build();
+    for (var group : DrainMovePlanner.moving(context.state, asked, context.now)) {
+      var obstacle = DrainMovePlanner.obstacle(context.state, asked, group, context.now);
       var target =
           obstacle == null
-              ? targets.best(group, VolumeJobType.VOLUME_JOB_TYPE_MOVE, _ -> true)
+              ? DrainMovePlanner.target(context.state, asked, group, targets, List.of())
               : null;
       var step = DrainPreview.Step.newBuilder();
       if (target == null) {

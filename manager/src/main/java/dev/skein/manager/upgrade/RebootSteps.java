@@ -16,6 +16,7 @@ import dev.skein.manager.upgrade.admission.ChangeReboot;
 import dev.skein.manager.upgrade.admission.StrandedReplicas;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -148,8 +149,19 @@ final class RebootSteps {
             .findFirst();
     return ChangeReboot.refusal(node)
         .or(() -> job.map(each -> VolumeJobs.describe(state, each) + " is running"))
+        .or(() -> firstRound(node))
         .or(stranded::excess)
         .or(() -> state.nodes().size() == 1 ? Optional.empty() : health(node).obstacle());
+  }
+
+  /// Describes a standby whose replicas can leave the node once its first round is complete. An
+  /// earlier node's turn may just have moved them here.
+  private Optional<String> firstRound(Node node) {
+    return VolumeStandbys.all(state).stream()
+        .filter(job -> job.getSourceNodeId().equals(node.getId()) && job.getStandby().getFailover())
+        .filter(job -> !job.hasRound() && job.getMessage().isEmpty())
+        .findFirst()
+        .map(job -> VolumeJobs.describe(state, job) + " is not complete yet");
   }
 
   private Optional<String> leaving(Node node, StrandedReplicas stranded) {

@@ -327,7 +327,7 @@ public final class SchedulePlanner implements Planner {
       } else if (NodeRequirements.isDrained(home.node())
           && !NodeStates.isDown(home.node())
           && !NodePaths.isPath(volume)
-          && !home.node().getSpec().getMoveVolumes()) {
+          && !VolumeJobs.drainMoves(state, home.node(), List.of(volume))) {
         explain(
             task,
             waiting
@@ -343,7 +343,7 @@ public final class SchedulePlanner implements Planner {
     private Node asOpenTo(Task task, Node node) {
       var isClosed =
           node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_PAUSE
-              || (task.getSlot() > 0 && VolumeJobs.keepsReplicas(state, node, now));
+              || VolumeJobs.keepsReplica(state, node, task, now);
       if (!isClosed || !VolumeJobs.hasCreated(state, task, node.getId())) {
         return node;
       }

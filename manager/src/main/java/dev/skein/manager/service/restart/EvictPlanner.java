@@ -44,9 +44,9 @@ import org.jspecify.annotations.Nullable;
 /// Tasks of jobs and of global services always go at once: jobs serve no clients, and global
 /// services have no other place.
 ///
-/// If a drain moves volumes, replicas that have some keep running until a job moves them.
-/// The deadline ends their stay only when no move from the node is under way. Virtual machines stay
-/// for their [VmDrainAction].
+/// If a drain moves volumes, replicas that have some keep running until a job moves them. The
+/// deadline ends their stay only when no move from the node is under way. Virtual machines stay for
+/// their [VmDrainAction].
 public final class EvictPlanner implements Planner {
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
 
@@ -162,8 +162,7 @@ public final class EvictPlanner implements Planner {
     }
 
     private boolean awaitsItsVolumes(Task task, Node node, RequirementsCache service) {
-      return VolumeJobs.keepsReplicas(state, node, now)
-          && task.getSlot() > 0
+      return VolumeJobs.keepsReplica(state, node, task, now)
           && VolumeLocator.binds(state, service.service());
     }
 

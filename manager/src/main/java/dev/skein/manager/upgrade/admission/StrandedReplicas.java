@@ -5,9 +5,12 @@ import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.plan.MoveTargets;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -63,8 +66,13 @@ public final class StrandedReplicas {
     if (slot.stream().anyMatch(this::startsElsewhere)) {
       return true;
     }
+    var volumes = VolumeGroup.volumesOf(state, task, node.getId());
+    if (VolumeStandbys.refuge(state, node.getId(), volumes) != null) {
+      var group = VolumeGroup.of(state, task);
+      return DrainMovePlanner.obstacle(state, node, group, now) == null;
+    }
     var homes = VolumeLocator.of(state, service, service.getSpec().getTaskTemplate(), _ -> true);
-    if ((homes.containsKey(task.getSlot()) && !VolumeJobs.keepsReplicas(state, node, now))
+    if ((homes.containsKey(task.getSlot()) && !VolumeJobs.keepsReplica(state, node, task, now))
         || state.tasksOfService(service.getId()).stream().anyMatch(this::findsNoNode)) {
       return false;
     }

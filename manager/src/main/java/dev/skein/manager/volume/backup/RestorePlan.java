@@ -12,6 +12,7 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.Mounts;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
@@ -24,6 +25,7 @@ import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -85,8 +87,8 @@ final class RestorePlan {
     }
   }
 
-  /// The names of the volumes whose snapshots may be needed. Refuses a wrong request
-  /// before any repository is opened.
+  /// The names of the volumes whose snapshots may be needed. Refuses a wrong request before any
+  /// repository is opened.
   static List<String> check(ClusterState state, RestoreVolumeRequest request) throws Rejection {
     var isLost = request.getAllLost() || !request.getLostNode().isEmpty();
     if (isLost != request.getName().isEmpty()
@@ -139,6 +141,7 @@ final class RestorePlan {
   private void restoreLost(@Nullable Node to) throws Rejection {
     for (var group : lostGroups(state, request)) {
       try {
+        warnings.addAll(standby(group));
         var chosen = snapshots.ofGroup(group, null);
         begin(group, to, chosen, group.volumes());
         warnings.addAll(snapshots.warnings(chosen.getFirst()));
@@ -148,6 +151,21 @@ final class RestorePlan {
                 .formatted(replicas(group), name(group.nodeId()), refused.getMessage()));
       }
     }
+  }
+
+  /// Names the complete standby of a lost group, whose data is usually newer than any backup.
+  private List<String> standby(VolumeGroup group) {
+    var volume = group.volumes().getFirst();
+    var standby = VolumeStandbys.best(state, group.nodeId(), volume);
+    return standby == null || !standby.hasRound()
+        ? List.of()
+        : List.of(
+            "node %s has a standby of volume %s from %s: \"skein volume failover %s\" uses it in place of a backup"
+                .formatted(
+                    name(standby.getTargetNodeId()),
+                    volume,
+                    Times.instant(standby.getRound().getInstant()).truncatedTo(ChronoUnit.SECONDS),
+                    volume));
   }
 
   private void restoreNamed(@Nullable Node given) throws Rejection {
@@ -183,6 +201,7 @@ final class RestorePlan {
                 + " %s\", or add --overwrite for this volume alone",
             NodeNames.of(source), request.getName(), NodeNames.of(source));
       }
+      warnings.addAll(standby(home));
       begin(home, given, snapshots.ofGroup(home, snapshot), home.volumes());
     } else if (given == null || given.equals(source)) {
       restoreOn(

@@ -12,6 +12,7 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -41,7 +42,8 @@ import org.jspecify.annotations.Nullable;
 /// Migrates the VMs off each drained node, each by its [VmDrainAction].
 ///
 /// Moves the other volumes off each node that is drained with `move_volumes`, one group at a time.
-/// A group whose move has failed is tried again after a pause, on another node if there is one.
+/// Any drain moves the groups that have a [refuge][VolumeStandbys#refuge], but only there. A group
+/// whose move has failed is tried again after a pause, on another node if there is one.
 ///
 /// Runs before the planner that evicts tasks, which lets replicas stay while their volumes move.
 public final class DrainMovePlanner implements Planner {
@@ -93,9 +95,9 @@ public final class DrainMovePlanner implements Planner {
     Predicate<Task> mayWait =
         migrates ? task -> MigrationRules.canMigrate(state, task) : _ -> false;
     for (var node : nodes) {
-      if (movesVolumes(node) && !VolumeJobs.isMovingFrom(state, node.getId())) {
+      if (!VolumeJobs.isMovingFrom(state, node.getId())) {
         var groups =
-            groups(state, node, now).stream()
+            moving(state, node, now).stream()
                 .filter(group -> group.tasks().stream().noneMatch(mayWait));
         beginNext(state, node, groups.toList(), rules, plan, now);
       }
@@ -177,7 +179,9 @@ public final class DrainMovePlanner implements Planner {
     for (var job : VolumeJobs.unfinished(state)) {
       var source = state.node(job.getSourceNodeId());
       if (job.getOrigin().equals(ORIGIN)
-          && !(Migrations.is(job) ? isDrained(source) : movesVolumes(source))
+          && !(Migrations.is(job) || !job.getStandbyId().isEmpty()
+              ? isDrained(source)
+              : movesVolumes(source))
           && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING) {
         plan.update(VolumeJobs.failed(job, "the drain has ended", now));
       }
@@ -203,9 +207,9 @@ public final class DrainMovePlanner implements Planner {
         continue;
       }
       var tried = failures.stream().map(VolumeJob::getTargetNodeId).toList();
-      var target = rules.targets().best(group, MOVE, other -> !tried.contains(other.getId()));
+      var target = target(state, node, group, rules.targets(), tried);
       if (target == null && !tried.isEmpty()) {
-        target = rules.targets().best(group, MOVE, _ -> true);
+        target = target(state, node, group, rules.targets(), List.of());
       }
       if (target != null) {
         try {
@@ -219,6 +223,21 @@ public final class DrainMovePlanner implements Planner {
     }
   }
 
+  /// Returns the node to which a drain moves a group, or null. A standby's node needs the least
+  /// copying.
+  public static @Nullable Node target(
+      ClusterState state, Node node, VolumeGroup group, MoveTargets targets, List<String> avoided) {
+    var standbys =
+        VolumeStandbys.of(state, node.getId(), group.volumes()).stream()
+            .filter(VolumeJob::hasRound)
+            .map(VolumeJob::getTargetNodeId)
+            .toList();
+    Predicate<Node> allowed = other -> !avoided.contains(other.getId());
+    var best =
+        targets.best(group, StandbyTargets.TYPE, allowed.and(it -> standbys.contains(it.getId())));
+    return best == null && movesVolumes(node) ? targets.best(group, MOVE, allowed) : best;
+  }
+
   /// Returns a move with the default settings, without its id.
   public static VolumeJob.Builder draft(String origin, String targetId) {
     return VolumeJob.newBuilder()
@@ -228,7 +247,16 @@ public final class DrainMovePlanner implements Planner {
         .setKeepOld(Times.proto(VolumeJobs.KEEP_OLD));
   }
 
-  /// Returns the groups that a drain moves: those to which a replica of an existing service is
+  /// Returns those of the node's [#groups] that its drain moves.
+  public static List<VolumeGroup> moving(ClusterState state, Node node, Instant now) {
+    return !movesVolumes(node) && VolumeStandbys.all(state).isEmpty()
+        ? List.of()
+        : groups(state, node, now).stream()
+            .filter(group -> VolumeJobs.drainMoves(state, node, group.volumes()))
+            .toList();
+  }
+
+  /// Returns the groups that a drain can move: those to which a replica of an existing service is
   /// tied. Replicas that are down come first. VMs that migrate take their own volumes along.
   public static List<VolumeGroup> groups(ClusterState state, Node node, Instant now) {
     return VolumeGroup.allOn(state, node.getId()).stream()
@@ -253,6 +281,7 @@ public final class DrainMovePlanner implements Planner {
         .filter(
             job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED && !Migrations.is(job))
         .filter(job -> job.getOrigin().equals(ORIGIN) && job.getSourceNodeId().equals(node.getId()))
+        .filter(_ -> node.hasDrainStartedAt())
         .filter(job -> Times.compare(job.getCreatedAt(), node.getDrainStartedAt()) >= 0)
         .filter(job -> !Collections.disjoint(job.getVolumesList(), group.volumes()))
         .sorted(VolumeJobs.BY_AGE)
@@ -276,8 +305,12 @@ public final class DrainMovePlanner implements Planner {
     }
     var rules = new VolumeJobRules(state, now);
     var refusals = new LinkedHashSet<String>();
+    var only =
+        movesVolumes(node) ? null : VolumeStandbys.refuge(state, node.getId(), group.volumes());
     for (var other : state.nodes().values()) {
-      if (!other.getId().equals(node.getId()) && NodeStates.isActive(other)) {
+      if (!other.getId().equals(node.getId())
+          && NodeStates.isActive(other)
+          && (only == null || only.getTargetNodeId().equals(other.getId()))) {
         try {
           var _ = rules.begin(draft(ORIGIN, other.getId()), group);
           return null;

@@ -213,7 +213,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
             .map(this::stopped);
     var drains =
         state.nodes().values().stream()
-            .filter(node -> node.getSpec().getMoveVolumes() && !NodeStates.isDown(node))
+            .filter(node -> node.hasDrainStartedAt() && !NodeStates.isDown(node))
             .flatMap(this::unmoved);
     return Stream.concat(jobs, drains);
   }
@@ -239,7 +239,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
 
   private Stream<Problem> unmoved(Node node) {
     var name = NodeNames.of(node);
-    return DrainMovePlanner.groups(state, node, now).stream()
+    return DrainMovePlanner.moving(state, node, now).stream()
         .mapMulti(
             (group, problems) -> {
               var obstacle = DrainMovePlanner.obstacle(state, node, group, now);

@@ -101,10 +101,18 @@ public final class VolumeJobs {
                     && job.getSourceNodeId().equals(nodeId));
   }
 
-  /// Whether a drain lets the node's replicas with volumes run until their moves.
-  public static boolean keepsReplicas(ClusterState state, Node node, Instant now) {
+  /// Whether a drain of the node moves these volumes, now or when it begins.
+  public static boolean drainMoves(ClusterState state, Node node, List<String> volumes) {
+    return node.getSpec().getMoveVolumes()
+        || VolumeStandbys.refuge(state, node.getId(), volumes) != null;
+  }
+
+  /// Whether the node's drain lets a replica with volumes run until its move.
+  public static boolean keepsReplica(ClusterState state, Node node, Task task, Instant now) {
     var spec = node.getSpec();
-    return spec.getMoveVolumes()
+    return node.hasDrainStartedAt()
+        && task.getSlot() > 0
+        && drainMoves(state, node, VolumeGroup.volumesOf(state, task, node.getId()))
         && !node.getStatus().getShuttingDown()
         && (now.isBefore(Times.instant(node.getDrainStartedAt()).plus(Defaults.drainDeadline(spec)))
             || isMovingFrom(state, node.getId()));

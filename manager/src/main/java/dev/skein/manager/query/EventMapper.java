@@ -1,5 +1,6 @@
 package dev.skein.manager.query;
 
+import dev.skein.proto.v1.Object;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.node.NodeNames;
@@ -128,7 +129,9 @@ final class EventMapper {
     if (StandbySettings.isFailover(job)) {
       event.putAttributes("job", "failover");
     }
-    if (Migrations.is(job)) {
+    if (StandbySettings.isFailover(job)) {
+      event.putAttributes("job", "failover");
+    } else if (Migrations.is(job)) {
       event.putAttributes("name", ServiceStates.replicaName(commit.after(), job.getTaskId()));
       event.putAttributes("task.id", job.getTaskId());
     }

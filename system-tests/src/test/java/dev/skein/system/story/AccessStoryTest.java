@@ -86,6 +86,7 @@ final class AccessStoryTest {
           Map.entry("skein.v1.VolumeLeases/Renew", MEMBERS),
           Map.entry("skein.v1.ClusterVolumes/List", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Move", MANAGERS),
+          Map.entry("skein.v1.ClusterVolumes/Failover", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Migrate", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/ListJobs", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/CancelJob", MANAGERS),

@@ -1,5 +1,7 @@
 package dev.skein.manager.volume.admission;
 
+import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -90,7 +92,16 @@ public final class StandbyRules {
     return null;
   }
 
-  /// Names what would keep a failover from happening, or from bringing all data.
+  /// Names the volumes of lost nodes that can't fail over once this node is removed.
+  static List<String> ofRemoval(ClusterState state, String nodeId) {
+    return VolumeStandbys.all(state).stream()
+        .filter(standby -> standby.getTargetNodeId().equals(nodeId) && standby.hasRound())
+        .filter(standby -> VolumeJobs.isLost(state, standby.getSourceNodeId()))
+        .map(standby -> "this ends %s, whose owner is lost; the copy stays on the node's disk".formatted(VolumeJobs.describe(state, standby)))
+        .toList();
+  }
+
+  /// Names what would keep a failover from happening, or its copy from being usable.
   public static List<String> warnings(ClusterState state, ServiceSpec spec) {
     var warnings = new ArrayList<String>();
     if (!spec.hasStandby()) {

@@ -1,5 +1,7 @@
 package dev.skein.manager.volume.admission;
 
+import dev.skein.proto.v1.Change;
+import dev.skein.manager.volume.state.VolumeLocator.Home;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.stack.state.Stacks;
@@ -33,6 +35,9 @@ public final class VolumeWarnings {
       if (object.hasService() && !object.getService().getPendingDelete()) {
         warnings.addAll(MountWarnings.of(before, object.getService()));
       }
+    }
+    if (admitted.changes().stream().anyMatch(Change::hasRemove)) {
+      warnings.addAll(StandbyRules.ofRemoval(before, admitted.id()));
     }
     if (names.isEmpty()) {
       return warnings;

@@ -178,10 +178,9 @@ public final class DrainMovePlanner implements Planner {
   private static void cancelCopies(ClusterState state, Plan.Builder plan, Instant now) {
     for (var job : VolumeJobs.unfinished(state)) {
       var source = state.node(job.getSourceNodeId());
+      var isOfAnyDrain = Migrations.is(job) || !job.getStandbyId().isEmpty();
       if (job.getOrigin().equals(ORIGIN)
-          && !(Migrations.is(job) || !job.getStandbyId().isEmpty()
-              ? isDrained(source)
-              : movesVolumes(source))
+          && !(isOfAnyDrain ? isDrained(source) : movesVolumes(source))
           && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING) {
         plan.update(VolumeJobs.failed(job, "the drain has ended", now));
       }

@@ -49,6 +49,11 @@ public final class FailoverRules {
   /// @throws Rejection with a sentence for users
   public static Failover begin(ClusterState state, String nodeId, String volume, Instant now)
       throws Rejection {
+    return begin(state, new VolumeJobRules(state, now), nodeId, volume, now);
+  }
+
+  /// @param rules count the room that earlier failovers have taken
+  static Failover begin(ClusterState state, VolumeJobRules rules, String nodeId, String volume, Instant now) throws Rejection {
     var standby = usableStandby(state, nodeId, volume);
     var abandoned = new ArrayList<VolumeJob>();
     for (var other : VolumeJobs.unfinished(state)) {
@@ -64,7 +69,6 @@ public final class FailoverRules {
         abandoned.add(VolumeJobs.failed(other, reason, now));
       }
     }
-    var after = with(state, abandoned, now);
     var draft =
         VolumeJob.newBuilder()
             .setType(VolumeJobType.VOLUME_JOB_TYPE_RESTORE)
@@ -73,15 +77,14 @@ public final class FailoverRules {
             .addAllVolumes(standby.getVolumesList())
             .setRound(standby.getRound())
             .setLostAt(lostAt(state, standby));
-    var group = VolumeGroup.of(after, nodeId, standby.getVolumesList());
-    return new Failover(new VolumeJobRules(after, now).begin(draft, group), abandoned);
+    var group = VolumeGroup.of(state, nodeId, standby.getVolumesList());
+    var freed = abandoned.isEmpty() ? rules : new VolumeJobRules(with(state, abandoned, now), now);
+    return new Failover(freed.begin(draft, group), abandoned);
   }
 
   private static ClusterState with(ClusterState state, List<VolumeJob> changed, Instant now) {
     var changes = changed.stream().map(job -> ChangeSets.update(Kinds.VOLUME_JOB, job)).toList();
-    return changes.isEmpty()
-        ? state
-        : state.apply(state.index() + 1, List.of(ChangeSets.of(now, changes))).state();
+    return state.apply(state.index() + 1, List.of(ChangeSets.of(now, changes))).state();
   }
 
   private static VolumeJob usableStandby(ClusterState state, String nodeId, String volume)

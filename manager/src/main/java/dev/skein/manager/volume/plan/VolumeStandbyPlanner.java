@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.proto.v1.Node;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
@@ -35,11 +36,9 @@ public final class VolumeStandbyPlanner implements Planner {
   /// How long a standby's node may be down or drained before a full copy to another node begins.
   static final Duration ABSENCE_MAX = Duration.ofMinutes(5);
 
-  /// Any task may take or free room on a standby's node. Such changes are examined together.
-  static final Duration LOOK_AGAIN = Duration.ofSeconds(30);
-
-  /// How often a failover that has to wait is checked.
-  private static final Duration RETRY = Duration.ofSeconds(2);
+  /// Any task may take or free room on a standby's node, and any round may allow a failover. Such
+  /// changes are examined together.
+  static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
 
   private static final DirtyKey KEY = new DirtyKey.OfVolumeJobs();
 
@@ -78,15 +77,14 @@ public final class VolumeStandbyPlanner implements Planner {
     private final Instant now;
     private final Plan.Builder plan;
     private final StandbyTargets targets;
-    // Whether a failover has begun. It takes room on its target, and its commit triggers the next
-    // round.
-    private boolean hasFailedOver;
+    private final VolumeJobRules rules;
 
     Round(ClusterState state, Instant now, Plan.Builder plan) {
       this.state = state;
       this.now = now;
       this.plan = plan;
       this.targets = new StandbyTargets(state);
+      this.rules = new VolumeJobRules(state, now);
     }
 
     void look() {
@@ -96,8 +94,9 @@ public final class VolumeStandbyPlanner implements Planner {
           // A standby whose volumes have parted is in several groups, and is planned with the
           // first.
           var standbys = VolumeStandbys.of(state, node.getId(), wanted.group().volumes());
-          if (unmatched.containsAll(standbys)) {
-            standbys.forEach(unmatched::remove);
+          var isFirst = unmatched.containsAll(standbys);
+          standbys.forEach(unmatched::remove);
+          if (isFirst) {
             look(wanted.group(), wanted.settings(), standbys);
           }
         }
@@ -144,7 +143,7 @@ public final class VolumeStandbyPlanner implements Planner {
     private void keepOne(VolumeGroup group, StandbyConfig settings, List<VolumeJob> standbys) {
       var kept =
           standbys.stream()
-              .filter(standby -> suits(group, standby.getTargetNodeId()))
+              .filter(standby -> suits(group, standby, standby.equals(standbys.getLast())))
               .max(Comparator.comparing(VolumeJob::hasRound))
               .orElse(null);
       for (var standby : standbys) {
@@ -174,19 +173,22 @@ public final class VolumeStandbyPlanner implements Planner {
       }
     }
 
-    /// Whether a standby may stay on the node. A short absence, as for a reboot, does not count.
-    private boolean suits(VolumeGroup group, String nodeId) {
-      var node = state.node(nodeId);
-      if (node == null) {
-        return false;
-      } else if (Reboots.isAtWork(state, nodeId)) {
+    /// Whether a standby may stay on its node. A short absence, as for a reboot, does not count,
+    /// unless a successor has begun already.
+    private boolean suits(VolumeGroup group, VolumeJob standby, boolean isNewest) {
+      var node = state.node(standby.getTargetNodeId());
+      return node != null && (targets.refusal(group, node) == null || (isNewest && isBrieflyAway(node)));
+    }
+
+    private boolean isBrieflyAway(Node node) {
+      if (Reboots.isAtWork(state, node.getId())) {
         return true;
       } else if (node.hasDrainStartedAt()) {
         return isRecent(node.getDrainStartedAt());
-      } else if (!NodeStates.isReady(node) || node.getStatus().getShuttingDown()) {
-        return !NodeStates.isDown(node) || isRecent(node.getStatus().getSince());
+      } else if (NodeStates.isDown(node)) {
+        return isRecent(node.getStatus().getSince());
       }
-      return targets.refusal(group, node) == null;
+      return !NodeStates.isReady(node) || node.getStatus().getShuttingDown();
     }
 
     private boolean isRecent(Timestamp since) {
@@ -201,18 +203,17 @@ public final class VolumeStandbyPlanner implements Planner {
     private void failOver(String nodeId, String volume) {
       var standby = Objects.requireNonNull(VolumeStandbys.best(state, nodeId, volume));
       var due = FailoverRules.dueAt(state, standby, now);
-      plan.wake(KEY, now.isBefore(due) ? due : now.plus(RETRY));
-      if (hasFailedOver || now.isBefore(due) || FailoverRules.restraint(state, standby) != null) {
+      plan.wake(KEY, now.isBefore(due) ? due : now.plus(LOOK_AGAIN));
+      if (now.isBefore(due) || FailoverRules.restraint(state, standby) != null) {
         return;
       }
       try {
-        var failover = FailoverRules.begin(state, nodeId, volume, now);
+        var failover = FailoverRules.begin(state, rules, nodeId, volume, now);
         failover.abandoned().forEach(plan::update);
         if (failover.abandoned().isEmpty()) {
           plan.create(
               failover.job().toBuilder().setId(ids.next()).setOrigin(FailoverRules.ORIGIN).build());
         }
-        hasFailedOver = true;
       } catch (Rejection _) {
         // Users get the reason from `FailoverRules.whyNotAutomatic`.
       }

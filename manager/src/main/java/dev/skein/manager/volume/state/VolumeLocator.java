@@ -42,6 +42,11 @@ public final class VolumeLocator {
 
     /// Says that the replica waits for this removed node, and names the ways out.
     public String afterRemoval(ClusterState state, int slot) {
+      var standby = VolumeStandbys.best(state, node.getId(), volume(state, slot));
+      if (standby != null && standby.hasRound()) {
+        return "%s.%d has its data in the %s, and waits until that machine joins again or \"skein volume failover %s\" starts it with its standby"
+            .formatted(claim.getService(), slot, describe(state, slot), volume(state, slot));
+      }
       return "%1$s.%2$d has its data in the %3$s on node %4$s, and waits until that machine joins again or a backup is restored (\"skein volume restore --lost %4$s\"); \"skein service update --volume-roaming %1$s\" lets it start without the data"
           .formatted(
               claim.getService(),

@@ -1,6 +1,5 @@
 package dev.skein.manager.query;
 
-import dev.skein.proto.v1.Object;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.node.NodeNames;

@@ -1,10 +1,10 @@
 package dev.skein.manager.volume.admission;
 
-import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.Defaults;
 import dev.skein.model.GoDuration;
 import dev.skein.model.Mode;
@@ -97,7 +97,10 @@ public final class StandbyRules {
     return VolumeStandbys.all(state).stream()
         .filter(standby -> standby.getTargetNodeId().equals(nodeId) && standby.hasRound())
         .filter(standby -> VolumeJobs.isLost(state, standby.getSourceNodeId()))
-        .map(standby -> "this ends %s, whose owner is lost; the copy stays on the node's disk".formatted(VolumeJobs.describe(state, standby)))
+        .map(
+            standby ->
+                "this ends %s, whose owner is lost; the copy stays on the node's disk"
+                    .formatted(VolumeJobs.describe(state, standby)))
         .toList();
   }
 

@@ -1,7 +1,5 @@
 package dev.skein.manager.volume.admission;
 
-import dev.skein.proto.v1.Change;
-import dev.skein.manager.volume.state.VolumeLocator.Home;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.stack.state.Stacks;
@@ -9,6 +7,7 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeClaim;

@@ -53,7 +53,9 @@ public final class FailoverRules {
   }
 
   /// @param rules count the room that earlier failovers have taken
-  static Failover begin(ClusterState state, VolumeJobRules rules, String nodeId, String volume, Instant now) throws Rejection {
+  static Failover begin(
+      ClusterState state, VolumeJobRules rules, String nodeId, String volume, Instant now)
+      throws Rejection {
     var standby = usableStandby(state, nodeId, volume);
     var abandoned = new ArrayList<VolumeJob>();
     for (var other : VolumeJobs.unfinished(state)) {

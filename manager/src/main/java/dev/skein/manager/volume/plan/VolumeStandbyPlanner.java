@@ -1,6 +1,5 @@
 package dev.skein.manager.volume.plan;
 
-import dev.skein.proto.v1.Node;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
@@ -15,6 +14,7 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -177,7 +177,8 @@ public final class VolumeStandbyPlanner implements Planner {
     /// unless a successor has begun already.
     private boolean suits(VolumeGroup group, VolumeJob standby, boolean isNewest) {
       var node = state.node(standby.getTargetNodeId());
-      return node != null && (targets.refusal(group, node) == null || (isNewest && isBrieflyAway(node)));
+      return node != null
+          && (targets.refusal(group, node) == null || (isNewest && isBrieflyAway(node)));
     }
 
     private boolean isBrieflyAway(Node node) {

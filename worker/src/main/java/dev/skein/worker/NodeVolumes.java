@@ -11,6 +11,7 @@ import dev.skein.proto.v1.KeptDisk;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.VolumeAnswersGrpc;
 import dev.skein.proto.v1.VolumeNames;
+import dev.skein.proto.v1.VolumeOrders;
 import dev.skein.proto.v1.VolumeQuestion;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeUsers;
@@ -28,6 +29,7 @@ import dev.skein.worker.volume.job.VolumeQueryHandler;
 import dev.skein.worker.volume.lease.NodeLeases;
 import dev.skein.worker.volume.restic.ResticBackups;
 import dev.skein.worker.volume.round.RoundCopier;
+import dev.skein.worker.volume.round.StandbyImageFetcher;
 import dev.skein.worker.volume.store.DiscardedDisks;
 import dev.skein.worker.volume.store.VolumeGuard;
 import dev.skein.worker.volume.store.VolumeStaging;
@@ -57,6 +59,7 @@ final class NodeVolumes implements AutoCloseable {
   private final VolumeJobExecutor site;
   private final VolumeQueryHandler questions;
   private final VolumeWatcher watcher;
+  private final StandbyImageFetcher images;
   private final ExecutorService answering = Executors.newVirtualThreadPerTaskExecutor();
   private volatile @Nullable Agent agent;
   private volatile List<KeptDisk> disks = List.of();
@@ -105,6 +108,7 @@ final class NodeVolumes implements AutoCloseable {
     site = new VolumeJobExecutor(parts);
     questions = new VolumeQueryHandler(site, parts);
     watcher = new VolumeWatcher(containers);
+    images = new StandbyImageFetcher(containers);
   }
 
   private static VolumeStaging staging(
@@ -156,7 +160,10 @@ final class NodeVolumes implements AutoCloseable {
     switch (message.getMessageCase()) {
       case MANAGERS -> guard.setRestoreIndex(message.getManagers().getRestoreIndex());
       case ACCEPTED -> watcher.wake();
-      case VOLUME_ORDERS -> site.follow(message.getVolumeOrders());
+      case VOLUME_ORDERS -> {
+        site.follow(message.getVolumeOrders());
+        images.follow(message.getVolumeOrders());
+      }
       case VOLUME_QUESTION -> ask(message.getVolumeQuestion());
       default -> {}
     }
@@ -255,6 +262,7 @@ final class NodeVolumes implements AutoCloseable {
   @Override
   public void close() {
     watcher.close();
+    images.follow(VolumeOrders.getDefaultInstance());
     answering.shutdownNow();
     questions.close();
     site.close();

@@ -2,6 +2,7 @@ package dev.skein.manager.image.state;
 
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.ImageName;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskImages;
@@ -44,7 +45,7 @@ public final class ServiceImages {
   }
 
   /// Returns the login for a task's image if the node has yet to prepare the task, else an empty
-  /// login.
+  /// login. A node that holds a service's standby asks with the service's id.
   public static RegistryAuth authFor(ClusterState state, String nodeId, String taskId) {
     return Optional.ofNullable(state.task(taskId))
         .filter(task -> task.getNodeId().equals(nodeId) && awaitsImage(task))
@@ -54,6 +55,12 @@ public final class ServiceImages {
                     .filter(task -> task.getId().equals(taskId))
                     .findAny())
         .flatMap(task -> auth(state.service(task.getServiceId()), task))
+        .or(
+            () ->
+                VolumeStandbys.servicesOn(state, nodeId)
+                    .filter(service -> service.getId().equals(taskId))
+                    .findAny()
+                    .flatMap(service -> auth(service, service.getSpec().getTaskTemplate())))
         .orElse(RegistryAuth.getDefaultInstance());
   }
 
@@ -67,8 +74,11 @@ public final class ServiceImages {
       return Optional.empty();
     }
     return Optional.ofNullable(SpecRevisions.find(service, task.getSpecVersion()))
-        .flatMap(revision -> image(revision.getTask()))
-        .map(image -> service.getRegistryAuthsMap().get(image.host()));
+        .flatMap(revision -> auth(service, revision.getTask()));
+  }
+
+  private static Optional<RegistryAuth> auth(Service service, TaskSpec task) {
+    return image(task).map(image -> service.getRegistryAuthsMap().get(image.host()));
   }
 
   /// Returns those of the given images that a service runs, or would run after its own or its

@@ -1,6 +1,7 @@
 package dev.skein.manager.image.transfer;
 
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.ImageName;
 import dev.skein.model.TaskImages;
 import dev.skein.model.TaskStates;
@@ -29,9 +30,14 @@ final class ImageAccess {
     this.nodeId = nodeId;
     var node = state.node(nodeId);
     manager = node != null && node.hasManagerStatus();
-    Stream.concat(state.tasksOfNode(nodeId).stream(), Migrations.arrivingOn(state, nodeId))
-        .filter(task -> node != null && TaskStates.wantsToRun(task))
-        .flatMap(this::images)
+    var ofTasks =
+        Stream.concat(state.tasksOfNode(nodeId).stream(), Migrations.arrivingOn(state, nodeId))
+            .filter(task -> node != null && TaskStates.wantsToRun(task))
+            .flatMap(this::images);
+    var ofStandbys =
+        VolumeStandbys.servicesOn(state, nodeId)
+            .flatMap(service -> TaskImages.of(service.getSpec().getTaskTemplate()).stream());
+    Stream.concat(ofTasks, ofStandbys)
         .distinct()
         .filter(ImageName::isValid)
         .map(ImageName::parse)

@@ -30,7 +30,12 @@ final class RoundReports {
   /// Returns the standby or failover with the round of a [#dated] report, if that round is newer. A
   /// round without an instant is at least as new as the one before, and as the standby itself.
   static VolumeJob withRound(VolumeJob job, VolumeReport report, Instant now) {
-    if (report.getRound().getNumber() <= job.getRound().getNumber()) {
+    var number = report.getRound().getNumber();
+    // A node that has lost its copy counts from 1 again.
+    var isAnew =
+        number < job.getRound().getNumber()
+            && Times.compare(report.getRound().getInstant(), job.getRound().getInstant()) > 0;
+    if (number <= job.getRound().getNumber() && !isAnew) {
       return job;
     }
     var round = report.getRound().toBuilder();

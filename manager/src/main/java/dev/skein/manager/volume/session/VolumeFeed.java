@@ -15,6 +15,7 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.StandbySettings;
+import dev.skein.model.TaskImages;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -284,6 +285,12 @@ public final class VolumeFeed implements NodeFeed {
             || Migrations.is(job))) {
       order.setSourceAddr(source.getStatus().getAddr());
       order.setSourcePort(Objects.requireNonNull(heard.get(job.getId())).port);
+    }
+    if (isStandby && nodeId.equals(job.getTargetNodeId()) && !VolumeJobs.isFinished(job)) {
+      for (var service : VolumeStandbys.services(state, job).toList()) {
+        var names = TaskImages.of(service.getSpec().getTaskTemplate());
+        order.addImagesBuilder().setServiceId(service.getId()).addAllNames(names);
+      }
     }
     if (Migrations.is(job)) {
       addMachine(order, job, nodeId);

@@ -4,6 +4,7 @@ import dev.skein.model.NodeStates;
 import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
@@ -19,6 +20,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.BinaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Queries about the standbys of volumes. [VolumeJobs#unfinished] does not list them. The queries
@@ -117,6 +119,21 @@ public final class VolumeStandbys {
         .distinct()
         .sorted(VolumeJobs.BY_AGE)
         .toList();
+  }
+
+  /// Returns the services whose replicas a failover would start on the standby's node.
+  public static Stream<Service> services(ClusterState state, VolumeJob standby) {
+    return standby.getClaimsList().stream()
+        .map(VolumeClaim::getService)
+        .distinct()
+        .flatMap(name -> Stream.ofNullable(state.serviceByName(name)));
+  }
+
+  /// Returns the services whose standbys a node holds. The node may get their images.
+  public static Stream<Service> servicesOn(ClusterState state, String nodeId) {
+    return all(state).stream()
+        .filter(standby -> standby.getTargetNodeId().equals(nodeId) && state.node(nodeId) != null)
+        .flatMap(standby -> services(state, standby));
   }
 
   /// Returns the standby that a failover of a node's volume would take, or null if it has none.

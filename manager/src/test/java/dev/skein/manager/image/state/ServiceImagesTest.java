@@ -10,8 +10,13 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
+import dev.skein.state.Kinds;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -60,6 +65,36 @@ class ServiceImagesTest {
     assertThat(given(PRIVATE, "other", TaskState.TASK_STATE_PREPARING))
         .isEqualTo(RegistryAuths.NONE);
     assertThat(given(PRIVATE, "n", TaskState.TASK_STATE_READY)).isEqualTo(RegistryAuths.NONE);
+  }
+
+  @Test
+  void theNodeOfAStandbyGetsTheLoginUntilTheStandbyEnds() {
+    var store = new InMemoryStore();
+    var standby =
+        VolumeJob.newBuilder()
+            .setId("j")
+            .setType(VolumeJobType.VOLUME_JOB_TYPE_STANDBY)
+            .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
+            .addVolumes("db")
+            .addClaims(VolumeClaim.newBuilder().setService(PRIVATE.getSpec().getName()))
+            .setSourceNodeId("owner")
+            .setTargetNodeId("n");
+    var changes =
+        List.of(
+            ChangeSets.create(Node.newBuilder().setId("n").build()),
+            ChangeSets.create(Node.newBuilder().setId("other").build()),
+            ChangeSets.create(PRIVATE),
+            ChangeSets.create(Kinds.VOLUME_JOB, standby.build()));
+    var state = store.commit(ChangeSets.of(Instant.EPOCH, changes));
+    assertThat(ServiceImages.authFor(state, "n", PRIVATE.getId())).isEqualTo(LOGIN);
+    assertThat(ServiceImages.authFor(state, "other", PRIVATE.getId()))
+        .isEqualTo(RegistryAuths.NONE);
+
+    var ended = state.objects(Kinds.VOLUME_JOB).get("j").toBuilder();
+    ended.setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_DONE);
+    var end = List.of(ChangeSets.update(Kinds.VOLUME_JOB, ended.build()));
+    state = store.commit(ChangeSets.of(Instant.EPOCH, end));
+    assertThat(ServiceImages.authFor(state, "n", PRIVATE.getId())).isEqualTo(RegistryAuths.NONE);
   }
 
   @Test

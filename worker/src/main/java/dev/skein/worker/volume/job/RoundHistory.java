@@ -1,5 +1,6 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.model.Backoff;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeReport;
@@ -19,7 +20,6 @@ record RoundHistory(
   static final RoundHistory NONE = new RoundHistory(null, null, "", 0);
 
   private static final Duration RETRY_FIRST = Duration.ofMillis(500);
-  private static final int DOUBLINGS_MAX = 20;
 
   RoundHistory found(@Nullable StandbyRound onDisk) {
     return new RoundHistory(onDisk, began, error, failures);
@@ -44,8 +44,7 @@ record RoundHistory(
 
   /// Returns the pause after a failure, which doubles until it is the interval.
   Duration retryPause(Duration every) {
-    var pause = RETRY_FIRST.multipliedBy(1L << Math.min(failures - 1, DOUBLINGS_MAX));
-    return pause.compareTo(every) < 0 ? pause : every;
+    return new Backoff(RETRY_FIRST, every).delay(failures - 1);
   }
 
   /// Adds the round with its present age, and the error.

@@ -25,6 +25,7 @@ import dev.skein.manager.upgrade.admission.ChangeReboot;
 import dev.skein.manager.upgrade.admission.UpgradeAdmission;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
@@ -42,6 +43,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpgradeState;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
@@ -404,6 +406,24 @@ class RebootStepsTest {
     assertThat(rest().getMessage()).contains("skein swarm unlock");
     assertThatThrownBy(() -> UpgradeAdmission.requireIdle(world.state()))
         .hasMessageContaining("a reboot is running");
+  }
+
+  @Test
+  void aReplicaWithFailoverMovesToItsStandbyOnceThatIsComplete() throws Rejection {
+    world.create(VolumeWorld.withStandby("db", "data", true)).work();
+    managers("b", "c");
+    world.work();
+    start("a");
+    assertThat(rest().getMessage()).contains("standby of volume data", "is not complete yet");
+
+    VolumeWorld.completeRounds(world);
+    assertThat(rest().getMessage()).contains("move of volume data");
+    assertThat(homes("db")).containsExactly("a");
+    var move = VolumeJobs.unfinished(world.state()).getFirst();
+    VolumeWorld.reach(world, move.getId(), VolumeJobPhase.VOLUME_JOB_PHASE_DONE);
+
+    assertThat(finish().getState()).isEqualTo(REBOOT_STATE_COMPLETED);
+    assertThat(homes("db")).containsExactly("b");
   }
 
   private void workers(String... names) {

@@ -39,6 +39,9 @@ public final class MoveTargets {
   // The groups that will come, by the id of their target.
   private final Map<String, List<VolumeGroup>> coming = new HashMap<>();
 
+  // The groups of the nodes that were asked about, by node id.
+  private final Map<String, List<VolumeGroup>> present = new HashMap<>();
+
   public MoveTargets(ClusterState state) {
     this(state, "");
   }
@@ -108,7 +111,7 @@ public final class MoveTargets {
       refusal = collision(group, node);
     }
     if (refusal == null && type == VolumeJobType.VOLUME_JOB_TYPE_STANDBY) {
-      refusal = namesake(group, node);
+      refusal = displacement(group, node);
     }
     if (refusal == null) {
       refusal = exclusion(group, node);
@@ -134,10 +137,9 @@ public final class MoveTargets {
         .anyMatch(other -> !Collections.disjoint(other.volumes(), group.volumes()))) {
       return "another volume of the same name is on its way there";
     }
-    var there = VolumeGroup.of(state, node.getId(), group.volumes());
-    if (!there.tasks().isEmpty()) {
-      return "%s uses another volume of the same name there"
-          .formatted(name(there.tasks().getFirst()));
+    var user = namesakes(group, node).flatMap(there -> there.tasks().stream()).findFirst();
+    if (user.isPresent()) {
+      return "%s uses another volume of the same name there".formatted(name(user.get()));
     }
     others.add(group);
     var claims =
@@ -149,10 +151,17 @@ public final class MoveTargets {
         : null;
   }
 
+  /// Returns the node's own groups that have a volume with a name of the group's.
+  private Stream<VolumeGroup> namesakes(VolumeGroup group, Node node) {
+    return present.computeIfAbsent(node.getId(), id -> VolumeGroup.allOn(state, id)).stream()
+        .filter(there -> !Collections.disjoint(there.volumes(), group.volumes()));
+  }
+
   /// A standby's copy displaces a volume that no task uses, but a stopped replica still needs its
   /// own.
-  private @Nullable String namesake(VolumeGroup group, Node node) {
-    return VolumeGroup.of(state, node.getId(), group.volumes()).claims().stream()
+  private @Nullable String displacement(VolumeGroup group, Node node) {
+    return namesakes(group, node)
+        .flatMap(there -> there.claims().stream())
         .filter(claim -> state.serviceByName(claim.getService()) != null)
         .findFirst()
         .map(

@@ -91,8 +91,7 @@ public final class VolumeStandbyPlanner implements Planner {
       var unmatched = new LinkedHashSet<>(VolumeStandbys.all(state));
       for (var node : VolumeClaimHolders.of(state)) {
         for (var wanted : VolumeStandbys.wantedOn(state, node)) {
-          // A standby whose volumes have parted is in several groups, and is planned with the
-          // first.
+          // A standby whose volumes have parted belongs to the first of their groups.
           var standbys = VolumeStandbys.of(state, node.getId(), wanted.group().volumes());
           var isFirst = unmatched.containsAll(standbys);
           standbys.forEach(unmatched::remove);

@@ -19,6 +19,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
@@ -217,6 +218,13 @@ final class DispatcherCoreTest {
     world.open("n1");
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_READY);
     assertThat(world.nodeOf("n1").getStatus().getShuttingDown()).isFalse();
+
+    // The machine may lose its network before the daemon has closed the session.
+    session = world.open("n1");
+    world.receive(session, shutdown());
+    world.closed(session, false);
+    world.pass(PERIOD.multipliedBy(10));
+    assertThat(NodeStates.wasShutDown(world.nodeOf("n1"))).isTrue();
   }
 
   @Test

@@ -10,6 +10,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.BackupConsistency;
@@ -175,6 +176,96 @@ class VolumeDispatchTest {
     tell(target, report().setError("disk\nfull\u001b" + "!".repeat(100_000)));
     assertThat(job().getPhase()).isEqualTo(VOLUME_JOB_PHASE_FAILED);
     assertThat(job().getMessage()).startsWith("node n2: disk full\uFFFD").hasSizeLessThan(1_100);
+  }
+
+  private VolumeReport.Builder round(int number, int secondsAgoByOwner) {
+    var report = report().setRoundAge(Times.proto(Duration.ofSeconds(2)));
+    var instant = Times.timestamp(world.now.minusSeconds(secondsAgoByOwner));
+    report.getRoundBuilder().setNumber(number).setInstant(instant);
+    return report;
+  }
+
+  private long roundAge() {
+    return Duration.between(Times.instant(job().getRound().getInstant()), world.now).toSeconds();
+  }
+
+  private void beginStandby() {
+    var cluster = requireNonNull(world.store.state().cluster()).toBuilder().setFeatureLevel(7);
+    world.change(ChangeSets.update(cluster.build()).toBuilder());
+    begin(VolumeJobType.VOLUME_JOB_TYPE_STANDBY, "n2");
+  }
+
+  @Test
+  void aRoundIsOneCommitAndChangesNoOrder() {
+    beginStandby();
+    tell(source, report().setPort(4000));
+    assertThat(order(target).getSourcePort()).isEqualTo(4000);
+    var orders = sent(target).size() + sent(source).size();
+    var written = world.proposals.size();
+
+    tell(target, round(1, 2));
+    tell(target, round(3, 2));
+    tell(target, round(3, 0));
+    tell(target, round(2, 0));
+    tell(source, round(9, 0));
+
+    assertThat(job().getRound().getNumber()).isEqualTo(3);
+    assertThat(world.proposals).hasSize(written + 2);
+    world.service("web");
+    assertThat(sent(target).size() + sent(source).size()).isEqualTo(orders);
+  }
+
+  @Test
+  void theOwnersClockCanOnlyMakeARoundALittleOlder() {
+    beginStandby();
+    tell(target, round(1, 6));
+    assertThat(roundAge()).isEqualTo(6);
+    tell(target, round(2, -3_600));
+    assertThat(roundAge()).isEqualTo(2);
+    tell(target, round(3, 3_600));
+    assertThat(roundAge()).isEqualTo(2);
+
+    world.pass(Duration.ofSeconds(3), source, target);
+    tell(target, round(4, 0).clearRoundAge());
+    assertThat(job().getRound().getNumber()).isEqualTo(4);
+    assertThat(roundAge()).isEqualTo(5);
+  }
+
+  @Test
+  void aRoundThatWaitsForTheLogGrowsNoYounger() {
+    beginStandby();
+    world.quorum = false;
+    tell(target, round(1, 0));
+    world.pass(Duration.ofSeconds(3), source, target);
+    world.quorum = true;
+    world.pass(Duration.ofMillis(300), source, target);
+    assertThat(roundAge()).isEqualTo(5);
+  }
+
+  @Test
+  void aFailedRoundIsAMessageUntilTheNextRound() {
+    beginStandby();
+    tell(target, round(1, 2).setError("disk full"));
+    assertThat(job().getMessage()).isEqualTo("node n2: disk full");
+    assertThat(job().getPhase()).isEqualTo(VOLUME_JOB_PHASE_COPYING);
+    tell(target, round(2, 2));
+    assertThat(job().getMessage()).isEmpty();
+  }
+
+  @Test
+  void aFailoverNeedsNoRepositoryAndRecordsTheRoundThatItTook() {
+    beginStandby();
+    var failover =
+        job().toBuilder().setType(VolumeJobType.VOLUME_JOB_TYPE_RESTORE).setStandbyId("s");
+    failover.setLostAt(Times.timestamp(world.now.minusSeconds(9))).getRoundBuilder().setNumber(1);
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, failover.build()).toBuilder());
+    assertThat(order(target).hasRepository()).isFalse();
+
+    tell(target, round(2, 2).setDone(true));
+
+    assertThat(job().getTargetDone()).isEqualTo(VOLUME_JOB_PHASE_COPYING);
+    assertThat(roundAge()).isEqualTo(2);
+    assertThat(Times.instant(job().getLostAt())).isEqualTo(world.now);
   }
 
   @Test

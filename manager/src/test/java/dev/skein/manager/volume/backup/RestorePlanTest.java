@@ -86,6 +86,16 @@ class RestorePlanTest {
   }
 
   @Test
+  void theRestoreOfALostNodeNamesAStandby() throws Exception {
+    world.create(VolumeWorld.withStandby("db", "data", false)).work();
+    disk("a");
+    VolumeWorld.completeRounds(world);
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).work();
+    assertThat(plan("lost_node: 'z'").warnings)
+        .anyMatch(it -> it.contains("skein volume failover data"));
+  }
+
+  @Test
   void theContentsOfABackupNameTheDataThatWillNotComeBack() {
     world.create(stateful("db", "data")).work();
     world.create(stateful("cache", "pages")).work();

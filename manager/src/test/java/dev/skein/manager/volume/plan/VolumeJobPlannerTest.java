@@ -73,24 +73,12 @@ class VolumeJobPlannerTest {
     return VolumeWorld.job(world, id);
   }
 
-  /// The nodes that are up complete the present phase.
   private void report() {
-    var job = job().toBuilder();
-    if (!VolumeJobs.isLost(world.state(), job.getSourceNodeId())) {
-      job.setSourceDone(job.getPhase());
-    }
-    if (!VolumeJobs.isLost(world.state(), job.getTargetNodeId())) {
-      job.setTargetDone(job.getPhase());
-    }
-    world.change(ChangeSets.update(Kinds.VOLUME_JOB, job.build()));
+    VolumeWorld.report(world, id);
   }
 
   private void reach(VolumeJobPhase phase) {
-    for (var i = 0; i < 5 && job().getPhaseValue() < phase.getNumber(); i++) {
-      report();
-      world.changeLeader().work();
-    }
-    assertThat(job().getPhase()).as(job().getMessage()).isEqualTo(phase);
+    VolumeWorld.reach(world, id, phase);
   }
 
   private String node(String service) {

@@ -16,6 +16,7 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
@@ -217,7 +218,7 @@ class VolumeProblemsTest {
           node.getSpecBuilder()
               .setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN)
               .setMoveVolumes(true);
-          return node;
+          return node.setDrainStartedAt(Times.timestamp(world.now()));
         });
     world.work();
     assertThat(stuck().getFirst())

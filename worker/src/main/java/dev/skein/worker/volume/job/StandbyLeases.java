@@ -3,6 +3,7 @@ package dev.skein.worker.volume.job;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import java.io.IOException;
+import java.util.Set;
 
 /// The leases that keep two copies of a volume from serving at once. Each call can be repeated, and
 /// what it has done outlasts the daemon. Thread-safe; calls block.
@@ -23,6 +24,10 @@ public interface StandbyLeases {
 
   /// On the standby's node: grants no more renewals, and deletes its records of the standby.
   void forget(String standbyId) throws IOException;
+
+  /// On the standby's node: withdraws the promises for all other standbys, which a restored swarm
+  /// does not know. Blocks only if there are some.
+  default void retain(Set<String> orderedIds) {}
 
   /// On a former owner: kills the tasks with the failover's volumes, without letting them run
   /// again.

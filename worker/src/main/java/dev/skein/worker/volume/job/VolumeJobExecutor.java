@@ -100,6 +100,7 @@ public final class VolumeJobExecutor implements AutoCloseable {
         case VolumeJobEffect.AnnounceJobs(var ids, var undecided) -> {
           parts.staging().store().guard().setJobs(undecided);
           parts.migrator().retain(ids);
+          parts.leases().retain(ids);
         }
         case VolumeJobEffect.Sweep() -> sweeper.wake();
       }

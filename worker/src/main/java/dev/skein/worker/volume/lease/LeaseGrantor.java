@@ -4,13 +4,13 @@ import dev.skein.host.file.ChecksummedFile;
 import dev.skein.proto.v1.PromisedLease;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.transfer.NodeTransfers;
-import dev.skein.worker.transfer.TransferStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
@@ -22,9 +22,6 @@ import org.slf4j.LoggerFactory;
 final class LeaseGrantor implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeaseGrantor.class);
   private static final Duration REDIAL = Duration.ofMillis(500);
-
-  /// After the owner has said that it holds no such lease.
-  private static final Duration REDIAL_REFUSED = Duration.ofSeconds(5);
 
   private final Path directory;
   private final NodeTransfers transfers;
@@ -61,6 +58,18 @@ final class LeaseGrantor implements AutoCloseable {
     }
   }
 
+  void retain(Set<String> ids) {
+    for (var id : promises.keySet()) {
+      try {
+        if (!ids.contains(id)) {
+          change(id, _ -> StandbyPromise.NONE);
+        }
+      } catch (IOException e) {
+        LOG.debug("the record of standby {} stays until the next start", id, e);
+      }
+    }
+  }
+
   private StandbyPromise promise(String id) {
     return closed ? StandbyPromise.NONE : promises.getOrDefault(id, StandbyPromise.NONE);
   }
@@ -83,8 +92,7 @@ final class LeaseGrantor implements AutoCloseable {
         }
       } catch (IOException e) {
         LOG.debug("standby {} has no link to its owner: {}", id, e.getMessage());
-        LockSupport.parkNanos(
-            (e instanceof TransferStream.Refusal ? REDIAL_REFUSED : REDIAL).toNanos());
+        LockSupport.parkNanos(REDIAL.toNanos());
       }
     }
     links.remove(id);

@@ -10,6 +10,7 @@ import dev.skein.worker.vm.VmRuntime;
 import dev.skein.worker.volume.job.StandbyLeases;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -95,6 +96,11 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
   @Override
   public void forget(String standbyId) throws IOException {
     grantor.change(standbyId, _ -> StandbyPromise.NONE);
+  }
+
+  @Override
+  public void retain(Set<String> orderedIds) {
+    grantor.retain(orderedIds);
   }
 
   @Override

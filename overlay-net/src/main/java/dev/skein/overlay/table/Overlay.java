@@ -29,6 +29,7 @@ public final class Overlay {
   private final Map<String, List<NetworkService>> servicesByName = new HashMap<>();
   private final Map<String, List<NetworkEndpoint>> endpointsByName = new HashMap<>();
   private final Map<String, List<NetworkEndpoint>> readyByService = new HashMap<>();
+  private final List<String> deposed = new ArrayList<>();
   private volatile @Nullable Map<InetAddress, List<InetAddress>> virtualIps;
 
   private Overlay(
@@ -45,7 +46,9 @@ public final class Overlay {
     for (var endpoint : endpoints.values()) {
       endpoint.getNamesList().forEach(name -> add(endpointsByName, lower(name), endpoint));
       add(endpointsByName, Networks.shortId(endpoint.getId()), endpoint);
-      if (endpoint.getReady()) {
+      if (endpoint.getDeposed()) {
+        deposed.addAll(endpoint.getAddressesList());
+      } else if (endpoint.getReady()) {
         add(readyByService, endpoint.getServiceId(), endpoint);
       } else if (endpoint.getStarting() && answersEarly(endpoint)) {
         add(starting, endpoint.getServiceId(), endpoint);
@@ -115,6 +118,11 @@ public final class Overlay {
   /// Its tasks and containers on all nodes, ready or not.
   public Collection<NetworkEndpoint> endpoints() {
     return endpoints.values();
+  }
+
+  /// The addresses of the tasks whose volumes another node has taken over.
+  public List<InetAddress> deposed() {
+    return deposed.stream().map(InetAddress::ofLiteral).toList();
   }
 
   /// The services with this name or alias, in any case.

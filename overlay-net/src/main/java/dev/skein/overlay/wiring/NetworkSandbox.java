@@ -132,11 +132,13 @@ public final class NetworkSandbox {
     var networks = networks(table.get());
     var now = record;
     var changed = !networks.equals(balanced) || !now.equals(served);
+    var before = balanced;
     balanced = null;
     if (changed) {
       var chains = new HashMap<>(TaskNftRules.of(networks, id));
       chains.putAll(ReturnPath.inTask(now));
       rules.apply(chains);
+      DeposedTasks.disconnect(namespace, networks, before == null ? List.of() : before);
     }
     if (check) {
       rules.repair();

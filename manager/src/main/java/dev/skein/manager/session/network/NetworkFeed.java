@@ -15,6 +15,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
@@ -143,6 +144,8 @@ public final class NetworkFeed {
       } else if (change.is(Kinds.NODE)) {
         refreshNode(change.id());
         hasPeers |= changesPeers(commit.before().node(change.id()), state.node(change.id()));
+      } else if (change.object() instanceof VolumeJob job && job.getSourceLost()) {
+        refreshNode(job.getSourceNodeId());
       } else {
         hasSettings |= change.is(Kinds.NETWORK) || change.is(Kinds.CLUSTER);
       }

@@ -6,6 +6,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
@@ -114,6 +115,7 @@ public final class NetworkMembers {
             .setServiceId(task.getServiceId())
             .addNames(Slot.taskName(service.getSpec().getName(), task))
             .setReady(mayServe && status.getState() == TaskState.TASK_STATE_RUNNING)
+            .setDeposed(NodeStates.isDown(node) && isDeposed(state, task))
             .setStarting(
                 mayServe
                     && status.getState() == TaskState.TASK_STATE_STARTING
@@ -128,6 +130,11 @@ public final class NetworkMembers {
       }
     }
     return endpoint;
+  }
+
+  private static boolean isDeposed(ClusterState state, Task task) {
+    return VolumeJobs.takingFrom(state, task.getNodeId())
+        .anyMatch(job -> !VolumeJobs.isBeforeSwitch(job) && VolumeJobs.concerns(state, job, task));
   }
 
   private static void add(

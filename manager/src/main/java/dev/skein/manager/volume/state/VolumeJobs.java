@@ -101,6 +101,15 @@ public final class VolumeJobs {
                     && job.getSourceNodeId().equals(nodeId));
   }
 
+  /// Returns the jobs that take volumes from a node without its help, and whose copies it still
+  /// has. The state keeps such a job until the node has retired its copy, or is forgotten.
+  public static Stream<VolumeJob> takingFrom(ClusterState state, String nodeId) {
+    return state.objects(Kinds.VOLUME_JOB).values().stream()
+        .filter(job -> job.getSourceLost() && job.getSourceNodeId().equals(nodeId))
+        .filter(job -> job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_FAILED)
+        .filter(job -> job.getSourceDoneValue() < VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE);
+  }
+
   /// Whether a drain of the node moves these volumes, now or when it begins.
   public static boolean drainMoves(ClusterState state, Node node, List<String> volumes) {
     return node.getSpec().getMoveVolumes()

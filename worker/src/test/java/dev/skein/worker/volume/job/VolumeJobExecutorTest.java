@@ -31,6 +31,7 @@ import dev.skein.worker.volume.store.VolumeStaging;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -208,7 +209,11 @@ class VolumeJobExecutorTest {
             shelf,
             scripted,
             null,
-            null,
+            (StandbyLeases)
+                Proxy.newProxyInstance(
+                    getClass().getClassLoader(),
+                    new Class<?>[] {StandbyLeases.class},
+                    (_, _, _) -> null),
             scripted,
             scripted,
             reports::add,

@@ -4,7 +4,9 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import dev.skein.host.libc.Libc;
 import dev.skein.host.libc.SystemCallException;
+import java.io.IOException;
 import java.lang.foreign.Arena;
+import java.nio.file.FileStore;
 import java.nio.file.Path;
 
 /// The room on a file system, as `df` and `df -i` show it. Java itself does not tell of inodes.
@@ -14,6 +16,8 @@ public record DiskSpace(Supply bytes, Supply inodes) {
 
   private static final long FREE_BYTES_MIN = 64 << 20;
   private static final long FREE_INODES_MIN = 64;
+
+  private static final long RESERVE_MAX = 10L << 30;
 
   /// Room for `struct statvfs`, whose first fields are 64-bit words.
   private static final int STATVFS_WORDS = 16;
@@ -26,6 +30,12 @@ public record DiskSpace(Supply bytes, Supply inodes) {
     public double percent() {
       return 100.0 * used / Math.max(1.0, (double) used + free);
     }
+  }
+
+  /// Whether a copy of so many bytes would leave the tasks their reserve: a tenth of the disk, or
+  /// 10 GiB if that is less.
+  public static boolean keepsReserve(FileStore disk, long bytes) throws IOException {
+    return disk.getUsableSpace() - bytes >= Math.min(disk.getTotalSpace() / 10, RESERVE_MAX);
   }
 
   /// Measures the file system of a path.

@@ -12,12 +12,12 @@ public final class HolePuncher {
 
   private HolePuncher() {}
 
-  /// Returns the blocks of the file's first bytes to the file system. The file's size stays, the
-  /// range reads as zeros, and appending writers are not affected.
-  public static void punch(Path file, long bytes) throws SystemCallException {
+  /// Returns the blocks of a range of bytes to the file system. The file's size stays, the range
+  /// reads as zeros, and appending writers are not affected.
+  public static void punch(Path file, long offset, long bytes) throws SystemCallException {
     var descriptor = Libc.call("open", file, O_WRONLY_CLOEXEC);
     try {
-      Libc.call("fallocate", descriptor, FALLOC_KEEP_SIZE_PUNCH_HOLE, 0, bytes);
+      Libc.call("fallocate", descriptor, FALLOC_KEEP_SIZE_PUNCH_HOLE, offset, bytes);
     } finally {
       Libc.call("close", descriptor);
     }

@@ -1,5 +1,7 @@
 package dev.skein.host.file;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
 import java.io.IOException;
@@ -12,7 +14,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
-import java.util.stream.Stream;
 
 /// A reference to a file, directory or symbolic link. No method follows a link, and names are
 /// single components. For one thread.
@@ -31,6 +32,16 @@ public sealed interface PathHandle extends AutoCloseable permits PinnedPath, Pla
 
     Type(int bits) {
       this.bits = bits;
+    }
+
+    /// The type in a mode.
+    public static Type of(int mode) {
+      for (var type : values()) {
+        if (type.bits == mode >> 12) {
+          return type;
+        }
+      }
+      return SOCKET;
     }
   }
 
@@ -56,10 +67,7 @@ public sealed interface PathHandle extends AutoCloseable permits PinnedPath, Pla
     }
 
     public Type type() {
-      return Stream.of(Type.values())
-          .filter(type -> type.bits == mode >> 12)
-          .findFirst()
-          .orElse(Type.SOCKET);
+      return Type.of(mode);
     }
   }
 
@@ -71,7 +79,13 @@ public sealed interface PathHandle extends AutoCloseable permits PinnedPath, Pla
 
   /// Pins what a trusted path leads to. Needs Linux.
   static PathHandle open(Path path) throws IOException {
-    return PinnedPath.open(path);
+    return PinnedPath.open(path, UTF_8);
+  }
+
+  /// Works like [#open], for a tree whose names need not be text. Each character of a name or of a
+  /// link's text stands for one byte.
+  static PathHandle openRaw(Path path) throws IOException {
+    return PinnedPath.open(path, ISO_8859_1);
   }
 
   /// The root directory on any system, for the client. It is pinned where that is possible, since

@@ -4,7 +4,9 @@ import dev.skein.host.libc.Libc;
 import dev.skein.host.libc.SystemCallException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -13,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 
 /// A handle that is an open reference (`O_PATH`), so whoever changes a tree meanwhile can't lead a
-/// walk out of it. Names are UTF-8 whatever the daemon's locale is. Needs Linux and `/proc`.
+/// walk out of it. The daemon's locale has no effect on names. Needs Linux and `/proc`.
 final class PinnedPath implements PathHandle {
   private static final int O_PATH = 0x200000;
   private static final int O_CLOEXEC = 0x80000;
@@ -23,6 +25,8 @@ final class PinnedPath implements PathHandle {
   private static final int AT_FDCWD = -100;
   private static final int AT_REMOVEDIR = 0x200;
   private static final int AT_SYMLINK_FOLLOW = 0x400;
+  private static final int AT_EMPTY_PATH_NO_FOLLOW = 0x1000 | 0x100;
+  private static final int STATX_BASIC_STATS = 0x7ff;
   private static final int PATH_MAX = 4096;
   private static final int OWNER_ONLY = 0700;
   private static final int ENOENT = 2;
@@ -40,18 +44,21 @@ final class PinnedPath implements PathHandle {
           39, "it is a directory that is not empty");
 
   private final int descriptor;
+  private final Charset names;
 
-  private PinnedPath(int descriptor) {
+  private PinnedPath(int descriptor, Charset names) {
     this.descriptor = descriptor;
+    this.names = names;
   }
 
-  static PathHandle open(Path path) throws IOException {
-    return new PinnedPath(call("open", path, O_PATH | O_CLOEXEC));
+  static PathHandle open(Path path, Charset names) throws IOException {
+    return new PinnedPath(call("open", path, O_PATH | O_CLOEXEC), names);
   }
 
   @Override
   public PathHandle child(String name) throws IOException {
-    return new PinnedPath(call("openat", descriptor, name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+    return new PinnedPath(
+        call("openat", descriptor, bytes(name), O_PATH | O_NOFOLLOW | O_CLOEXEC), names);
   }
 
   @Override
@@ -64,26 +71,31 @@ final class PinnedPath implements PathHandle {
     return Stat.of(path());
   }
 
+  /// Fills a `struct statx` for an entry of this directory, or for this file if the name is empty.
+  void statx(String name, MemorySegment answer) throws IOException {
+    call("statx", descriptor, bytes(name), AT_EMPTY_PATH_NO_FOLLOW, STATX_BASIC_STATS, answer);
+  }
+
   @Override
   public String linkTarget() throws IOException {
     try (var arena = Arena.ofConfined()) {
       var text = arena.allocate(PATH_MAX + 1);
       call("readlinkat", descriptor, "", text.address(), PATH_MAX);
-      return text.getString(0);
+      return text.getString(0, names);
     }
   }
 
   @Override
   public void list(Visitor visitor) throws IOException {
     try (var arena = Arena.ofConfined();
-        var directory = new PinnedPath(call("openat", descriptor, ".", O_CLOEXEC))) {
+        var directory = new PinnedPath(call("openat", descriptor, ".", O_CLOEXEC), names)) {
       var entries = arena.allocate(PATH_MAX, Long.BYTES);
       for (int size;
           (size = call("getdents64", directory.descriptor, entries.address(), PATH_MAX)) > 0; ) {
         for (var at = 0;
             at < size;
             at += entries.get(ValueLayout.JAVA_SHORT, (long) at + D_RECLEN)) {
-          var name = entries.getString((long) at + D_NAME);
+          var name = entries.getString((long) at + D_NAME, names);
           if (!name.equals(".") && !name.equals("..")) {
             visitor.visit(name);
           }
@@ -95,36 +107,37 @@ final class PinnedPath implements PathHandle {
   @Override
   public PathHandle makeFile(String name) throws IOException {
     return new PinnedPath(
-        call("openat", descriptor, name, O_WRONLY_CREAT_EXCL | O_CLOEXEC, OWNER_ONLY));
+        call("openat", descriptor, bytes(name), O_WRONLY_CREAT_EXCL | O_CLOEXEC, OWNER_ONLY),
+        names);
   }
 
   @Override
   public PathHandle makeDirectory(String name) throws IOException {
-    call("mkdirat", descriptor, name, OWNER_ONLY);
+    call("mkdirat", descriptor, bytes(name), OWNER_ONLY);
     return child(name);
   }
 
   @Override
   public PathHandle makeFifo(String name) throws IOException {
-    call("mkfifoat", descriptor, name, OWNER_ONLY);
+    call("mkfifoat", descriptor, bytes(name), OWNER_ONLY);
     return child(name);
   }
 
   @Override
   public PathHandle makeSymbolicLink(String name, String target) throws IOException {
-    call("symlinkat", target, descriptor, name);
+    call("symlinkat", bytes(target), descriptor, bytes(name));
     return child(name);
   }
 
   @Override
   public PathHandle makeHardLink(String name, PathHandle target) throws IOException {
-    call("linkat", AT_FDCWD, target.path(), descriptor, name, AT_SYMLINK_FOLLOW);
+    call("linkat", AT_FDCWD, target.path(), descriptor, bytes(name), AT_SYMLINK_FOLLOW);
     return child(name);
   }
 
   @Override
   public void move(String name, PathHandle directory, String newName) throws IOException {
-    call("renameat", descriptor, name, ((PinnedPath) directory).descriptor, newName);
+    call("renameat", descriptor, bytes(name), ((PinnedPath) directory).descriptor, bytes(newName));
   }
 
   @Override
@@ -140,7 +153,7 @@ final class PinnedPath implements PathHandle {
 
   @Override
   public void delete(String name, Type type) throws IOException {
-    call("unlinkat", descriptor, name, type == Type.DIRECTORY ? AT_REMOVEDIR : 0);
+    call("unlinkat", descriptor, bytes(name), type == Type.DIRECTORY ? AT_REMOVEDIR : 0);
   }
 
   @Override
@@ -164,6 +177,10 @@ final class PinnedPath implements PathHandle {
   @Override
   public void limitBacklog() throws IOException {
     FileTree.syncFileSystem(path());
+  }
+
+  private byte[] bytes(String name) {
+    return name.getBytes(names);
   }
 
   private static int call(String function, Object... arguments) throws IOException {

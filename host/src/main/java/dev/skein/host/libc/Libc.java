@@ -17,8 +17,8 @@ import java.util.concurrent.ConcurrentHashMap;
 /// `int`. 64-bit Linux passes these in registers, and a function ignores those that it does not
 /// need, so one method handle serves all functions. Thread-safe.
 ///
-/// An argument is a number, a [MemorySegment], or any other object, whose text is passed as a C
-/// string.
+/// An argument is a number, a [MemorySegment], a `byte[]`, which is passed as a C string, or any
+/// other object, whose text is passed as a C string.
 @SuppressWarnings("restricted") // Calling C functions is what this class is for.
 public final class Libc {
   private static final Linker LINKER = Linker.nativeLinker();
@@ -30,7 +30,7 @@ public final class Libc {
   private static final MethodHandle FUNCTION =
       LINKER.downcallHandle(
           FunctionDescriptor.of(
-              JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG),
+              JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG),
           Linker.Option.captureCallState("errno"),
           Linker.Option.firstVariadicArg(1));
 
@@ -49,6 +49,15 @@ public final class Libc {
 
   /// Calls a function and returns its result, or the negative `errno`.
   public static int attempt(String name, Object... arguments) {
+    return (int) invoke(name, false, arguments);
+  }
+
+  /// Works like [#attempt], for a function that returns a `long`.
+  public static long attemptLong(String name, Object... arguments) {
+    return invoke(name, true, arguments);
+  }
+
+  private static long invoke(String name, boolean isLong, Object[] arguments) {
     try (var arena = Arena.ofConfined()) {
       var words = new long[6];
       for (var i = 0; i < arguments.length; i++) {
@@ -58,10 +67,11 @@ public final class Libc {
                 : pointer(arguments[i], arena).address();
       }
       var state = arena.allocate(Linker.Option.captureStateLayout());
-      var result =
-          (int)
+      var register =
+          (long)
               FUNCTION.invokeExact(
                   find(name), state, words[0], words[1], words[2], words[3], words[4], words[5]);
+      var result = isLong ? register : (int) register;
       return result < 0 ? -state.get(JAVA_INT, ERRNO) : result;
     } catch (RuntimeException | Error e) {
       throw e;
@@ -82,6 +92,9 @@ public final class Libc {
   }
 
   private static MemorySegment pointer(Object argument, Arena arena) {
+    if (argument instanceof byte[] bytes) {
+      return arena.allocate(bytes.length + 1L).copyFrom(MemorySegment.ofArray(bytes));
+    }
     return argument instanceof MemorySegment memory
         ? memory
         : arena.allocateFrom(argument.toString());

@@ -169,7 +169,7 @@ final class LogStreamFile {
         return;
       }
       try {
-        HolePuncher.punch(file, newHead);
+        HolePuncher.punch(file, 0, newHead);
         index.moveHead(newHead);
         rewrites++;
         return;

@@ -3,6 +3,7 @@ package dev.skein.worker.volume.copy;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
+import dev.skein.host.file.FileStatus;
 import dev.skein.host.libc.XxHash;
 import dev.skein.host.process.ProcFs;
 import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
@@ -19,7 +20,6 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.regex.Pattern;
 
 /// Finds the files of one volume that may have changed since the previous pass, and makes rsync
@@ -41,14 +41,6 @@ class ChangeDetector extends OutputStream {
   private static final int SIZE = 3;
   private static final int LINKS = 4;
   private static final int PATH = 6;
-
-  /// These file systems update the ctime when a program writes to a clean page of a shared mapping,
-  /// and the source cleans all pages before it lists. On others, such as tmpfs, any file may have
-  /// changed.
-  private static final Set<String> TRUSTED = Set.of("ext2", "ext3", "ext4", "xfs", "btrfs");
-
-  /// A file that is younger may change again in the same tick of the clock, or in the same `write`.
-  private static final int SETTLED_SECONDS = 5;
 
   private static final int BLOCK_BYTES = 512;
   private static final int ENTRY_BYTES_MAX = 1 << 16;
@@ -133,7 +125,7 @@ class ChangeDetector extends OutputStream {
   private void take(String text) throws IOException {
     var fields = text.split(" ", PATH + 1);
     if (boots.isEmpty()) {
-      settledBefore = Long.parseLong(fields[0]) - SETTLED_SECONDS;
+      settledBefore = Long.parseLong(fields[0]) - FileStatus.SETTLED.toSeconds();
       boots = fields[1] + ProcFs.bootId();
       return;
     }
@@ -147,7 +139,7 @@ class ChangeDetector extends OutputStream {
     // The number of blocks changes when the file system writes the file out.
     var fingerprint =
         fingerprints.of(String.join(" ", boots, fields[CTIME], fields[PATH - 1], fields[PATH]));
-    var trusted = TRUSTED.contains(fields[FILE_SYSTEM]);
+    var trusted = FileStatus.TRUSTED.contains(fields[FILE_SYSTEM]);
     if (!fingerprints.had(fingerprint)) {
       var name = fields[PATH];
       var isLarge =

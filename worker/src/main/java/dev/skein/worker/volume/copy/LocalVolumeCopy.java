@@ -22,9 +22,6 @@ import java.util.concurrent.TimeUnit;
 /// [#begin]. The caller may put a placeholder with the right size and mtime in place of any other
 /// file. A placeholder keeps its inode exactly as long as its file is unchanged.
 public final class LocalVolumeCopy {
-  /// The copy leaves a tenth of the disk free, or this many bytes if that is less.
-  private static final long RESERVE_MAX = 10L << 30;
-
   private static final int VANISHED = 24;
   private static final int POLL_MILLIS = 20;
 
@@ -168,8 +165,7 @@ public final class LocalVolumeCopy {
 
   /// Throws unless the tasks would keep their reserve of the disk.
   public void requireRoom(long bytes) throws IOException {
-    var disk = Files.getFileStore(notes);
-    if (disk.getUsableSpace() - bytes < Math.min(disk.getTotalSpace() / 10, RESERVE_MAX)) {
+    if (!DiskSpace.keepsReserve(Files.getFileStore(notes), bytes)) {
       throw new Impossible("the disk has no room for a copy of the changed files");
     }
   }

@@ -1,16 +1,42 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.host.file.FileStatus;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.process.IoRunnable;
+import dev.skein.model.DurableFile;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.RoundOffer;
+import dev.skein.proto.v1.RoundRecord;
+import dev.skein.proto.v1.RoundRequest;
+import dev.skein.proto.v1.RoundResult;
+import dev.skein.proto.v1.StandbyRound;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InterruptedIOException;
 import java.io.OutputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
-/// The owner's side of a standby's rounds. Keep one instance for all rounds of a standby, and serve
-/// one round at a time. Calls block, and belong on a platform thread.
-@SuppressWarnings("DoNotCallSuggester")
+/// The owner's side of a standby's rounds. All state is in the spool, which serves one round at a
+/// time. Calls block, and belong on a platform thread.
 public final class RoundSender {
+  private static final int REPEATS_MAX = 5;
+
+  /// A longer live pass is repeated, because much may have changed meanwhile.
+  private static final Duration LIVE_PASS_GOAL = Duration.ofSeconds(10);
+
+  private static final Duration WRITE_OUT_GOAL = Duration.ofMillis(20);
+
+  /// Asking whether a freeze holds takes time from that freeze.
+  private static final Duration TICK = Duration.ofMillis(50);
+
   /// Keeps the tasks from writing.
   public interface Pause {
     /// Freezes the tasks, runs the work, and thaws them. Throws unless they were frozen throughout.
@@ -27,21 +53,182 @@ public final class RoundSender {
     void tick() throws IOException;
   }
 
+  private final Path volumes;
+  private final List<String> names;
+  private final Path spool;
+  private final InstantSource clock;
+  private final Duration settling;
+
   /// @param volumes has a directory for each of the names
   /// @param spool a directory for this standby alone, on the volumes' file system. It is made if it
   ///   is missing, and lasts from round to round. The caller deletes it when the standby ends.
-  public RoundSender(Path volumes, List<String> names, Path spool, InstantSource clock) {}
+  public RoundSender(Path volumes, List<String> names, Path spool, InstantSource clock) {
+    this(volumes, names, spool, clock, FileStatus.SETTLED);
+  }
+
+  RoundSender(
+      Path volumes, List<String> names, Path spool, InstantSource clock, Duration settling) {
+    this.volumes = volumes;
+    this.names = names;
+    this.spool = spool;
+    this.clock = clock;
+    this.settling = settling;
+  }
 
   /// Answers one [StandbyCopy#fetch], and returns when the target has read it all. A failure is
-  /// sent to the target as a sentence, and then thrown.
+  /// sent to the target as a sentence, and thrown when the target has ended its stream.
   public void serve(InputStream in, OutputStream out, Pause pause)
       throws IOException, InterruptedException {
-    throw new IOException("this build serves no rounds");
+    answer(in, out, pause);
   }
 
   /// Works like [#serve] for volumes that nothing writes to, in one pass and without a spool.
   public void serveSealed(InputStream in, OutputStream out)
       throws IOException, InterruptedException {
-    throw new IOException("this build serves no rounds");
+    answer(in, out, null);
+  }
+
+  private void answer(InputStream input, OutputStream output, @Nullable Pause pause)
+      throws IOException, InterruptedException {
+    var in = new RecordReader(input);
+    var out = new RecordWriter(output);
+    try {
+      var request = in.next().getRequest();
+      check(request);
+      out.send(RoundRecord.newBuilder().setEnd(round(request.getIndex(), in, out, pause)));
+      var _ = in.next();
+    } catch (IOException e) {
+      if (Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+      if (e instanceof RecordReader.DamagedException) {
+        FileTree.deleteOwn(spool);
+      }
+      try {
+        out.send(RoundRecord.newBuilder().setFailure(String.valueOf(e.getMessage())));
+        // Closing first could reset the connection before the target has read the sentence.
+        input.transferTo(OutputStream.nullOutputStream());
+      } catch (IOException broken) {
+        e.addSuppressed(broken);
+      }
+      throw e;
+    }
+  }
+
+  private void check(RoundRequest request) throws IOException {
+    if (request.getVersion() != RecordReader.VERSION) {
+      throw new IOException(
+          "the standby's node speaks version %d of rounds, and the owner version %d"
+              .formatted(request.getVersion(), RecordReader.VERSION));
+    }
+    if (!Set.copyOf(request.getVolumesList()).equals(Set.copyOf(names))) {
+      throw new IOException("the standby's node asks for other volumes than " + names);
+    }
+  }
+
+  private RoundResult round(long known, RecordReader in, RecordWriter out, @Nullable Pause pause)
+      throws IOException, InterruptedException {
+    var began = clock.instant();
+    var result = RoundResult.newBuilder().setVersion(RecordReader.VERSION).setIndex(known);
+    var round = StandbyRound.newBuilder().setFreeze(Times.proto(Duration.ZERO));
+    var scanner = new VolumeScanner(volumes, names);
+    var work = spool.resolve("work");
+    DurableFile.createDirectories(spool);
+    try (var index = new RoundIndex(spool, known);
+        var comparer = new PageComparer(index)) {
+      var offer = RoundOffer.newBuilder().setSeed(index.seed()).setAnew(index.isAnew());
+      if (index.isAnew()) {
+        offer.setAllocatedBytes(scanner.allocatedBytes(RoundSender::checkInterrupt));
+      }
+      out.send(RoundRecord.newBuilder().setOffer(offer));
+      receiveSums(in, index);
+      if (!isInstant(scanner, index.listing(), round)) {
+        Files.createDirectory(work);
+        var passes = new RoundPasses(volumes, scanner, comparer, index.listing(), work, out);
+        index.load(RoundSender::checkInterrupt);
+        if (pause == null) {
+          round.setInstant(Times.timestamp(clock.instant()));
+          passes.sealed(RoundSender::checkInterrupt);
+        } else {
+          repeat(LIVE_PASS_GOAL, () -> passes.live(settling, RoundSender::checkInterrupt));
+          if (!isInstant(scanner, passes.listing(), round)) {
+            freeze(passes, pause, round);
+          }
+        }
+        result.setIndex(index.finish(passes.listing(), out)).setAnew(index.isAnew());
+      }
+    } finally {
+      FileTree.deleteOwn(work);
+    }
+    return result.setRound(round.setTook(Times.proto(since(began)))).build();
+  }
+
+  /// Takes the checksums of the target's files that the index does not cover.
+  private static void receiveSums(RecordReader in, RoundIndex index) throws IOException {
+    var file = new RoundIndex.Sums(0, 0, 0);
+    for (var record = in.next(); !record.hasEnd(); record = in.next()) {
+      if (record.hasFile()) {
+        RecordReader.require(record.getFile().getSize() >= 0, "a size is negative");
+        file = index.add(record.getFile().getId(), 0, record.getFile().getSize());
+      } else {
+        RecordReader.require(record.hasSums(), "checksums are missing");
+        index.write(file, record.getSums() / PageReader.PAGE_BYTES, in.payload().asByteBuffer());
+      }
+    }
+  }
+
+  /// Returns whether the volumes are still as in the listing. If so, the round has its instant.
+  private boolean isInstant(VolumeScanner scanner, Path listing, StandbyRound.Builder round)
+      throws IOException {
+    round.setInstant(Times.timestamp(clock.instant()));
+    return scanner.matches(listing, true, RoundSender::checkInterrupt);
+  }
+
+  private void freeze(RoundPasses passes, Pause pause, StandbyRound.Builder round)
+      throws IOException, InterruptedException {
+    passes.requireRoom();
+    repeat(WRITE_OUT_GOAL, passes::writeOutBusyFiles);
+    var began = clock.instant();
+    pause.during(watch -> passes.frozen(throttled(watch)));
+    round.setInstant(Times.timestamp(began)).setFreeze(Times.proto(since(began)));
+    passes.sendSpool(RoundSender::checkInterrupt);
+  }
+
+  /// Repeats work that catches up with the tasks, until it is short or no longer gets shorter.
+  private void repeat(Duration goal, IoRunnable work) throws IOException {
+    Duration previous = null;
+    for (var i = 0; i < REPEATS_MAX; i++) {
+      var began = clock.instant();
+      work.run();
+      var took = since(began);
+      if (took.compareTo(goal) <= 0
+          || (previous != null && took.compareTo(previous.multipliedBy(3).dividedBy(4)) > 0)) {
+        return;
+      }
+      previous = took;
+    }
+  }
+
+  private Watch throttled(Watch watch) {
+    var latest = new AtomicReference<>(clock.instant());
+    return () -> {
+      checkInterrupt();
+      var now = clock.instant();
+      if (Duration.between(latest.get(), now).abs().compareTo(TICK) >= 0) {
+        latest.set(now);
+        watch.tick();
+      }
+    };
+  }
+
+  private Duration since(Instant start) {
+    var passed = Duration.between(start, clock.instant());
+    return passed.isNegative() ? Duration.ZERO : passed;
+  }
+
+  static void checkInterrupt() throws InterruptedIOException {
+    if (Thread.currentThread().isInterrupted()) {
+      throw new InterruptedIOException("the round was interrupted");
+    }
   }
 }

@@ -1,9 +1,15 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.host.file.ChecksummedFile;
+import dev.skein.host.file.FileTree;
+import dev.skein.model.DurableFile;
+import dev.skein.proto.v1.RoundResult;
 import dev.skein.proto.v1.StandbyRound;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -11,37 +17,121 @@ import org.jspecify.annotations.Nullable;
 
 /// A standby's directory on its node. All state is on the disk, so an instance costs nothing. Calls
 /// block, and only [#round] may run beside another call for the same directory.
-@SuppressWarnings("DoNotCallSuggester")
 public final class StandbyCopy {
-  private final Path directory;
+  private final StandbyFiles files;
+
+  /// A round's result has these three names in turn.
+  private final Path fetched;
+
+  private final Path committed;
+  private final Path applied;
 
   /// @param directory for this standby alone; it is made if it is missing
   public StandbyCopy(Path directory) {
-    this.directory = directory;
+    files = new StandbyFiles(directory);
+    fetched = directory.resolve("round.fetched");
+    committed = directory.resolve("round.committed");
+    applied = directory.resolve("round");
   }
 
-  /// Downloads a round from [RoundSender#serve]. The round counts only after [#commit].
+  /// Downloads a round from [RoundSender#serve], and writes it to the disk. The round counts only
+  /// after [#commit]. The caller ends its stream afterwards, also after a failure.
   ///
   /// @param progress gets the number of bytes that have arrived so far
   public void fetch(List<String> names, InputStream in, OutputStream out, LongConsumer progress)
       throws IOException {
-    throw new IOException("this build fetches no rounds");
+    DurableFile.createDirectories(files.directory());
+    // The copy has set-id programs and devices of tasks.
+    Files.setAttribute(files.directory(), "unix:mode", EntryAttributes.OWNER_ONLY);
+    apply();
+    Files.deleteIfExists(fetched);
+    // No earlier result may return after a power cut, once its logs have been overwritten.
+    DurableFile.sync(files.directory());
+    var latest = read(applied);
+    for (var name : names) {
+      if (latest.hasRound() && !Files.isDirectory(volumes().resolve(name))) {
+        throw new IOException("the standby no longer has its copy of volume " + name);
+      }
+    }
+    var records = new RecordReader(in);
+    var receiver = new RoundReceiver(files, names, records, new RecordWriter(out));
+    RoundResult.Builder result;
+    try {
+      result = receiver.receive(latest.getIndex(), progress).toBuilder();
+    } catch (IOException e) {
+      deleteLogs();
+      throw e;
+    }
+    RecordReader.require(result.getVersion() == RecordReader.VERSION, "the result is missing");
+    if (result.getIndex() != latest.getIndex()) {
+      FileTree.syncFileSystem(files.directory());
+    }
+    result
+        .getRoundBuilder()
+        .setNumber(latest.getRound().getNumber() + 1)
+        .setSentBytes(records.bytes());
+    ChecksummedFile.write(fetched, result.build().toByteArray(), true);
   }
 
   /// Makes the fetched round the standby's instant. Can be repeated.
-  public void commit() throws IOException {}
+  public void commit() throws IOException {
+    if (Files.exists(fetched)) {
+      DurableFile.rename(fetched, committed);
+    } else {
+      // The daemon may have died between the rename and its sync.
+      DurableFile.sync(files.directory());
+    }
+  }
 
   /// Writes the committed round into [#volumes], and to the disk. Can be repeated, and does nothing
   /// without such a round.
-  public void apply() throws IOException {}
+  public void apply() throws IOException {
+    var result = read(committed);
+    if (!result.hasRound()) {
+      return;
+    }
+    // The copy must not change before the commit is on the disk.
+    DurableFile.sync(files.directory());
+    if (result.getIndex() != read(applied).getIndex()) {
+      new RoundApplier(files).apply(result.getAnew());
+      FileTree.syncFileSystem(files.directory());
+    }
+    files.erase(files.kept());
+    DurableFile.rename(committed, applied);
+    deleteLogs();
+  }
+
+  private void deleteLogs() throws IOException {
+    files.erase(files.pageLog());
+    files.erase(files.treeLog());
+  }
 
   /// Returns the latest committed round, or null before the first.
   public @Nullable StandbyRound round() throws IOException {
-    return null;
+    var result = read(committed);
+    if (!result.hasRound()) {
+      result = read(applied);
+    }
+    return result.hasRound() ? result.getRound() : null;
   }
 
-  /// Has a directory for each volume, which can be renamed into its place after [#apply].
+  /// Has a directory for each volume, which can be renamed into its place after [#apply]. Each
+  /// file has one more hard link until the rest of the standby's directory is deleted.
   public Path volumes() {
-    return directory.resolve("volumes");
+    return files.volumes();
+  }
+
+  /// Returns an empty result if the file is missing.
+  private static RoundResult read(Path file) throws IOException {
+    try {
+      var result = RoundResult.parseFrom(ChecksummedFile.read(file));
+      if (result.getVersion() != RecordReader.VERSION) {
+        throw new IOException(
+            "%s has version %d, which this build can't read".formatted(file, result.getVersion()));
+      }
+      return result;
+    } catch (NoSuchFileException _) {
+      return RoundResult.getDefaultInstance();
+    }
   }
 }

@@ -1,0 +1,246 @@
+package dev.skein.worker.volume.standby;
+
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import dev.skein.host.file.ChecksummedFile;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.process.ProcFs;
+import dev.skein.model.DurableFile;
+import dev.skein.proto.v1.RoundEntry;
+import dev.skein.proto.v1.RoundIndexNote;
+import dev.skein.proto.v1.RoundRecord;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// What the source knows of the target during one round: the listing of the target's latest round,
+/// and the checksums of the pages that it has. The file of checksums only grows, so an index stays
+/// valid until the target names a later one. For one thread, but see [#read] and [#write].
+final class RoundIndex implements Closeable {
+  private static final int HEADER_BYTES = 2 * Long.BYTES;
+
+  /// The file of checksums is rewritten when it is this many times as long as its used part.
+  private static final int GROWTH_MAX = 4;
+
+  /// The checksums of one version of a file.
+  ///
+  /// @param position in the file of checksums
+  /// @param stamp tells which version it is, or is 0
+  record Sums(long position, long stamp, long pages) {
+    long bytes() {
+      return HEADER_BYTES + pages * Long.BYTES;
+    }
+  }
+
+  private final Path directory;
+  private final long name;
+  private final boolean isAnew;
+  private final RoundIndexNote note;
+  private final FileChannel sums;
+  private final InodeTable latest;
+  private long end;
+
+  /// Opens the index with the name, or an empty one. Deletes all else in the directory.
+  RoundIndex(Path directory, long name) throws IOException {
+    this.directory = directory;
+    this.name = name;
+    var found = readNote();
+    isAnew = found == null;
+    note = found != null ? found : emptyNote();
+    var kept = List.of(noteFile(name), listing(), directory.resolve(note.getSumsFile()));
+    for (var file : FileTree.list(directory)) {
+      if (isAnew || !kept.contains(file)) {
+        FileTree.deleteOwn(file);
+      }
+    }
+    if (isAnew) {
+      try (var empty = new RecordWriter(listing())) {
+        empty.end();
+      }
+    }
+    end = note.getSumsBytes();
+    sums = FileChannel.open(kept.getLast(), CREATE, READ, WRITE).truncate(end);
+    latest = new InodeTable(directory.resolve("table"));
+  }
+
+  /// After a reboot, a file may have its old ctime and have lost data.
+  private @Nullable RoundIndexNote readNote() {
+    try {
+      var found = RoundIndexNote.parseFrom(ChecksummedFile.read(noteFile(name)));
+      var isUsable =
+          found.getVersion() == RecordReader.VERSION
+              && found.getBootId().equals(ProcFs.bootId())
+              && Files.exists(listing())
+              && Files.size(directory.resolve(found.getSumsFile())) >= found.getSumsBytes();
+      return isUsable ? found : null;
+    } catch (IOException _) {
+      return null;
+    }
+  }
+
+  /// The checksums begin after position 0, which stands for none.
+  private static RoundIndexNote emptyNote() throws IOException {
+    return RoundIndexNote.newBuilder()
+        .setVersion(RecordReader.VERSION)
+        .setBootId(ProcFs.bootId())
+        .setSeed(new SecureRandom().nextLong())
+        .setSumsFile("sums")
+        .setSumsBytes(HEADER_BYTES)
+        .build();
+  }
+
+  boolean isAnew() {
+    return isAnew;
+  }
+
+  long seed() {
+    return note.getSeed();
+  }
+
+  Path listing() {
+    return listingFile(name);
+  }
+
+  private Path listingFile(long index) {
+    return directory.resolve("listing-" + Long.toHexString(index));
+  }
+
+  private Path noteFile(long index) {
+    return directory.resolve("index-" + Long.toHexString(index));
+  }
+
+  /// Lets [#find] know the listing's files. A round in which nothing has changed spares this.
+  void load(RoundSender.Watch watch) throws IOException {
+    try (var entries = new Listing(listing())) {
+      for (RoundEntry entry; (entry = entries.next()) != null; watch.tick()) {
+        if (Listing.isRegular(entry)) {
+          latest.put(entry.getId(), entry.getSums());
+        }
+      }
+    }
+  }
+
+  /// Returns the checksums of the target's version of a file. An unknown file has no pages.
+  Sums find(long id) throws IOException {
+    var position = latest.get(id);
+    var header = ByteBuffer.allocate(HEADER_BYTES);
+    if (position != 0) {
+      sums.read(header, position);
+    }
+    return new Sums(position, header.getLong(0), header.getLong(Long.BYTES));
+  }
+
+  /// Begins a file's next version. Its checksums are those of zeros until they are written.
+  Sums add(long id, long stamp, long size) throws IOException {
+    var added = new Sums(end, stamp, PageReader.pages(size));
+    write(sums, ByteBuffer.allocate(HEADER_BYTES).putLong(stamp).putLong(added.pages).flip(), end);
+    latest.put(id, end);
+    end += added.bytes();
+    return added;
+  }
+
+  /// Returns the checksums of some pages. Any thread may call this.
+  long[] read(Sums of, long firstPage, int count) throws IOException {
+    var bytes = ByteBuffer.allocate(count * Long.BYTES);
+    bytes.limit(Math.clamp(of.pages - firstPage, 0, count) * Long.BYTES);
+    var start = of.position + HEADER_BYTES + firstPage * Long.BYTES;
+    while (bytes.hasRemaining() && sums.read(bytes, start + bytes.position()) > 0) {
+      // The loop reads until the buffer is full. What is beyond the file's end counts as zeros.
+    }
+    var values = new long[count];
+    bytes.clear().asLongBuffer().get(values);
+    return values;
+  }
+
+  /// Any thread may call this.
+  void write(Sums of, long firstPage, ByteBuffer values) throws IOException {
+    RecordReader.require(
+        firstPage >= 0 && firstPage + Math.ceilDiv(values.remaining(), Long.BYTES) <= of.pages,
+        "checksums lie beyond their file");
+    write(sums, values, of.position + HEADER_BYTES + firstPage * Long.BYTES);
+  }
+
+  static void write(FileChannel file, ByteBuffer bytes, long position) throws IOException {
+    while (bytes.hasRemaining()) {
+      position += file.write(bytes, position);
+    }
+  }
+
+  /// Sends how the round's last listing differs from the target's. Then stores it as a new index,
+  /// and returns that index's name.
+  long finish(Path last, RecordWriter out) throws IOException {
+    var next = new SecureRandom().nextLong() | 1;
+    var nextNote = note.toBuilder().setUsedBytes(HEADER_BYTES);
+    var compacts = !isAnew && end > GROWTH_MAX * note.getUsedBytes();
+    if (compacts) {
+      nextNote.setSumsFile("sums-" + Long.toHexString(next));
+    }
+    var nextSums = directory.resolve(nextNote.getSumsFile());
+    // The extra byte gives the file its full length if it ends with the checksums of a hole.
+    write(sums, ByteBuffer.allocate(1), end);
+    try (var old = new Listing(listing());
+        var entries = new Listing(last);
+        var saved = new RecordWriter(listingFile(next));
+        var compacted = FileChannel.open(nextSums, CREATE, WRITE)) {
+      for (RoundEntry entry; (entry = entries.next()) != null; ) {
+        var version = Listing.isRegular(entry) ? find(entry.getId()) : null;
+        var current = entry.toBuilder().setSums(version == null ? 0 : version.position);
+        sendDifference(old, current.build(), out);
+        if (version != null) {
+          if (compacts) {
+            current.setSums(nextNote.getUsedBytes());
+            copy(version, compacted.position(current.getSums()));
+          }
+          nextNote.setUsedBytes(nextNote.getUsedBytes() + version.bytes());
+        }
+        saved.write(current.build());
+      }
+      for (RoundEntry gone; (gone = old.next()) != null; ) {
+        sendRemoval(gone, out);
+      }
+      saved.end();
+    }
+    nextNote.setSumsBytes(compacts ? nextNote.getUsedBytes() : end);
+    DurableFile.sync(nextSums);
+    DurableFile.sync(listingFile(next));
+    ChecksummedFile.write(noteFile(next), nextNote.build().toByteArray(), true);
+    return next;
+  }
+
+  private static void sendDifference(Listing old, RoundEntry entry, RecordWriter out)
+      throws IOException {
+    for (RoundEntry gone; (gone = old.nextBefore(entry.getPath())) != null; ) {
+      sendRemoval(gone, out);
+    }
+    if (!entry.equals(old.find(entry.getPath()))) {
+      out.write(entry);
+    }
+  }
+
+  private static void sendRemoval(RoundEntry gone, RecordWriter out) throws IOException {
+    out.write(RoundRecord.newBuilder().setRemoved(gone.getPath()).build());
+  }
+
+  private void copy(Sums version, FileChannel to) throws IOException {
+    for (var done = 0L; done < version.bytes(); ) {
+      var count = sums.transferTo(version.position + done, version.bytes() - done, to);
+      RecordReader.require(count > 0, "the file of checksums is too short");
+      done += count;
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    try (sums) {
+      latest.close();
+    }
+  }
+}

@@ -40,7 +40,9 @@ public final class RoundSender {
   /// Keeps the tasks from writing.
   public interface Pause {
     /// Freezes the tasks, runs the work, and thaws them. Throws unless they were frozen throughout.
-    void during(Frozen work) throws IOException, InterruptedException;
+    ///
+    /// @return for how long the tasks were frozen
+    Duration during(Frozen work) throws IOException, InterruptedException;
   }
 
   /// Work that runs while the tasks are frozen.
@@ -188,9 +190,12 @@ public final class RoundSender {
       throws IOException, InterruptedException {
     passes.requireRoom();
     repeat(WRITE_OUT_GOAL, passes::writeOutBusyFiles);
-    var began = clock.instant();
-    pause.during(watch -> passes.frozen(throttled(watch)));
-    round.setInstant(Times.timestamp(began)).setFreeze(Times.proto(since(began)));
+    Frozen work =
+        watch -> {
+          round.setInstant(Times.timestamp(clock.instant()));
+          passes.frozen(throttled(watch));
+        };
+    round.setFreeze(Times.proto(pause.during(work)));
     passes.sendSpool(RoundSender::checkInterrupt);
   }
 

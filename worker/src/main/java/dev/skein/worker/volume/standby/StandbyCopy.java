@@ -115,8 +115,8 @@ public final class StandbyCopy {
     return result.hasRound() ? result.getRound() : null;
   }
 
-  /// Has a directory for each volume, which can be renamed into its place after [#apply]. Each
-  /// file has one more hard link until the rest of the standby's directory is deleted.
+  /// Has a directory for each volume, which can be renamed into its place after [#apply]. Each file
+  /// has one more hard link until the rest of the standby's directory is deleted.
   public Path volumes() {
     return files.volumes();
   }

@@ -1,0 +1,135 @@
+package dev.skein.worker.volume.standby;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Programs;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// One side has a small disk with reflinks, which can be filled and lose its power.
+@Tag("root")
+class XfsRoundTest {
+  private static final int MIB = 1 << 20;
+
+  @TempDir Path directory;
+  private Path disk;
+  private boolean isMounted;
+
+  @BeforeEach
+  void makeDisk() throws IOException {
+    assumeTrue(System.getProperty("user.name").equals("root"), "only root mounts disks");
+    assumeTrue(Programs.find("mkfs.xfs").isPresent(), "needs the package xfsprogs");
+    disk = Files.createDirectory(directory.resolve("disk"));
+    Programs.output("mkfs.xfs", "-q", "-d", "file,size=300m,name=" + disk + ".img");
+    try {
+      mount();
+    } catch (IOException e) {
+      assumeTrue(!e.getMessage().contains("unknown filesystem type"), "the kernel lacks XFS");
+      throw e;
+    }
+  }
+
+  private void mount() throws IOException {
+    Programs.output("mount", "-o", "loop,nouuid", disk + ".img", disk.toString());
+    isMounted = true;
+  }
+
+  @AfterEach
+  void unmount() throws IOException {
+    if (isMounted) {
+      Programs.output("umount", "--lazy", disk.toString());
+      isMounted = false;
+    }
+  }
+
+  private void cutPower() throws IOException {
+    Programs.output("xfs_io", "-x", "-c", "shutdown", disk.toString());
+    unmount();
+    mount();
+  }
+
+  /// Leaves the reserve and so many bytes free.
+  private void fillDisk(long left) throws IOException {
+    var store = Files.getFileStore(disk);
+    var size = store.getUsableSpace() - store.getTotalSpace() / 10 - left;
+    Programs.output(
+        "fallocate", "-l", "" + size, Files.createTempFile(disk, "filler", "").toString());
+  }
+
+  @Test
+  void theFreezeOnlyClonesALargeFile() throws Exception {
+    var lab = new RoundLab(disk, directory);
+    var table = RoundTest.fill(lab.file("table"), 3 * MIB);
+    lab.round();
+    lab.settling = Duration.ofHours(1);
+    RoundTest.poke(table, 0);
+    lab.beforeFreeze =
+        () -> {
+          RoundTest.poke(table, MIB);
+          lab.snapshot(directory.resolve("frozen"));
+        };
+    lab.afterThaw =
+        () -> {
+          RoundTest.poke(table, 2 * MIB);
+          assertThat(lab.spool.resolve("work")).isDirectoryContaining("glob:**/clone-*");
+          assertThat(Files.size(lab.spool.resolve("work/spool"))).isLessThan(1_000);
+        };
+
+    assertThat(lab.round().getSentBytes()).isBetween(2 * 8192L, 3 * 8192L);
+    lab.assertCopied(directory.resolve("frozen"));
+
+    var other = new RoundLab(disk.resolve("other"), directory.resolve("other"));
+    RandomRoundsTest.run(other, directory, Long.getLong("skein.property.seed", 2), 8);
+  }
+
+  @Test
+  void aPowerCutAfterAnyStepLeavesOneInstant() throws Exception {
+    var lab = new RoundLab(directory, disk);
+    var expected = directory.resolve("expected");
+    try (var tasks = new TreeMutator(lab, new Random(3))) {
+      for (var steps = 3; steps > 0; steps--) {
+        tasks.mutate(40);
+        lab.fetch();
+        if (steps >= 2) {
+          lab.copy.commit();
+          lab.snapshot(expected);
+        }
+        if (steps == 3) {
+          lab.copy.apply();
+        }
+        cutPower();
+        lab.copy.apply();
+        lab.assertCopied(expected);
+      }
+      cutPower();
+      assertThat(lab.round().getNumber()).isEqualTo(3);
+      lab.assertCopied();
+    }
+  }
+
+  @Test
+  void neitherSideTakesTheReserveOfItsDisk() throws Exception {
+    var small = new RoundLab(directory, disk);
+    RoundTest.fill(small.file("table"), 8 * MIB);
+    fillDisk(4 * MIB);
+    assertThatIOException().isThrownBy(small::fetch).withMessageContaining("standby's disk has no");
+    assertThat(FileTree.list(small.directory.resolve("incoming"))).isEmpty();
+
+    var owner = new RoundLab(disk, directory.resolve("other"));
+    owner.settling = Duration.ofHours(1);
+    fillDisk(-4 * MIB);
+    assertThatIOException().isThrownBy(owner::fetch).withMessageContaining("owner's disk has no");
+    assertThat(owner.freezes).isZero();
+  }
+}

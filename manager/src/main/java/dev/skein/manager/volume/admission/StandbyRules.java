@@ -41,7 +41,7 @@ public final class StandbyRules {
     var settings = StandbySettings.withDefaults(given);
     checkRange("delay of the failover", settings.getFailoverAfter(), Duration.ZERO, DAY);
     checkRange(
-        "freeze limit", settings.getFreezeLimit(), Duration.ofMillis(10), Duration.ofMinutes(10));
+        "freeze limit", settings.getFreezeLimit(), Duration.ofMillis(1), Duration.ofMinutes(10));
     // A standby is one interval old just before each round.
     checkRange(
         "maximum age",

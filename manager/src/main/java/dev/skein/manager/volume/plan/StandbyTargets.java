@@ -9,6 +9,7 @@ import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -52,12 +53,19 @@ public final class StandbyTargets {
     var hasNoSpare = Reboots.hasNoSpareManager(state);
     return state.nodes().values().stream()
         .sorted(
-            Comparator.comparing((Node node) -> hasNoSpare && node.hasManagerStatus())
+            Comparator.comparing((Node node) -> hasNamesake(group, node))
+                .thenComparing(node -> hasNoSpare && node.hasManagerStatus())
                 .thenComparingInt(node -> targets.copies(group, node))
                 .thenComparingInt(node -> standbysOn.getOrDefault(node.getId(), 0)))
         .filter(node -> refusalOfNew(group, node) == null)
         .findFirst()
         .orElse(null);
+  }
+
+  /// Whether the node has data that a failover would have to set aside.
+  private static boolean hasNamesake(VolumeGroup group, Node node) {
+    var names = node.getDescription().getVolumes().getWithDataList();
+    return !Collections.disjoint(names, group.volumes());
   }
 
   /// Returns why no new standby of the group can begin, or null if one can.

@@ -27,7 +27,7 @@ class StandbyRulesTest {
           standby { every { nanos: 999999999 } }                  | interval must be from 1s to 24h
           standby { every { seconds: 9223372036854775807 } }      | interval must be
           standby { failover_after { seconds: -1 } }              | delay of the failover must be
-          standby { freeze_limit { } }                            | freeze limit must be from 10ms
+          standby { freeze_limit { } }                            | freeze limit must be from 1ms
           standby { every { seconds: 30 } max_age { seconds: 5 } } | maximum age must be from 30s
           mode { global { } }                                     | it is global
           mode { replicated_job { } }                             | it is a job

@@ -23,9 +23,11 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterBackup;
@@ -164,6 +166,21 @@ class VolumeStandbyPlannerTest {
     assertThat(world.slot("db", 2).getNodeId()).isEqualTo("a");
     world.scale("db", 1).passWorking(VolumeStandbyPlanner.LOOK_AGAIN);
     assertThat(standbys()).containsExactlyInAnyOrder("z>b", "a>b");
+  }
+
+  @Test
+  void aNewStandbyAvoidsDataOfTheSameNameAndAManagerThatTheQuorumNeeds() {
+    edit(ServiceSpec.Builder::clearStandby);
+    VolumeWorld.join(world, "c");
+    world.node(
+        "a",
+        node -> {
+          node.getDescriptionBuilder().getVolumesBuilder().addWithData("data");
+          return node;
+        });
+    world.node("b", node -> node.setManagerStatus(ManagerStatus.newBuilder().setRaftId("b")));
+    edit(spec -> spec.setStandby(StandbyConfig.getDefaultInstance()));
+    assertThat(standbys()).containsExactly("z>c");
   }
 
   @Test

@@ -9,6 +9,7 @@ import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkEndpoint;
 import dev.skein.proto.v1.NetworkPeer;
@@ -17,6 +18,9 @@ import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
@@ -119,6 +123,35 @@ class NetworkDispatchTest {
     assertThat(nodesWithKeys()).containsExactly("n2");
     claim("n3", "192.168.0.3", "k4");
     assertThat(nodesWithKeys()).containsExactly("n3");
+  }
+
+  @Test
+  void aLostTaskIsDeposedOnlyWhenItsVolumeHasSwitched() {
+    var service = Objects.requireNonNull(world.store.state().service("web")).toBuilder();
+    var container = service.getSpecBuilder().getTaskTemplateBuilder().getContainerSpecBuilder();
+    container.addMountsBuilder().setType(MountType.MOUNT_TYPE_VOLUME).setSource("data");
+    world.change(ChangeSets.update(service.build()).toBuilder());
+    world.pass(Duration.ofMinutes(1), n1, n3);
+    var job =
+        VolumeJob.newBuilder()
+            .setId("failover")
+            .setType(VolumeJobType.VOLUME_JOB_TYPE_RESTORE)
+            .addVolumes("data")
+            .setSourceNodeId("n2")
+            .setSourceLost(true)
+            .setTargetNodeId("n3")
+            .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING);
+    world.change(ChangeSets.create(Kinds.VOLUME_JOB, job.build()).toBuilder());
+    assertThat(endpoints(n1)).noneMatch(NetworkEndpoint::getDeposed);
+
+    var stored = world.store.state().objects(Kinds.VOLUME_JOB).get("failover").toBuilder();
+    stored.setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING);
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, stored.build()).toBuilder());
+
+    assertThat(endpoints(n1))
+        .filteredOn(NetworkEndpoint::getDeposed)
+        .extracting(NetworkEndpoint::getId)
+        .containsExactly("t2");
   }
 
   @Test

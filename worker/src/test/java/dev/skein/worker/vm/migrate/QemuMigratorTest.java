@@ -15,6 +15,7 @@ import dev.skein.worker.agent.Lab;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.PeerTls;
+import dev.skein.worker.transfer.SelfSignedTls;
 import dev.skein.worker.transfer.TransferConfig;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.VmLab;
@@ -22,29 +23,17 @@ import dev.skein.worker.volume.job.VolumeCopier;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.math.BigInteger;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.KeyPairGenerator;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
-import java.time.Instant;
 import java.time.InstantSource;
-import java.util.Date;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.FutureTask;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
-import javax.net.ssl.TrustManagerFactory;
-import org.bouncycastle.asn1.x500.X500Name;
-import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
-import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
-import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -127,30 +116,9 @@ class QemuMigratorTest {
   }
 
   @SuppressWarnings("JavaUtilDate")
-  private static SSLContext selfSigned() throws Exception {
-    var keys = KeyPairGenerator.getInstance("EC").generateKeyPair();
-    var name = new X500Name("CN=node");
-    var until = Date.from(Instant.parse("2200-01-01T00:00:00Z"));
-    var signed =
-        new JcaX509v3CertificateBuilder(
-                name, BigInteger.ONE, new Date(0), until, name, keys.getPublic())
-            .build(new JcaContentSignerBuilder("SHA256withECDSA").build(keys.getPrivate()));
-    var store = KeyStore.getInstance("JKS");
-    store.load(null, null);
-    Certificate[] chain = {new JcaX509CertificateConverter().getCertificate(signed)};
-    store.setKeyEntry("node", keys.getPrivate(), new char[0], chain);
-    var own = KeyManagerFactory.getInstance("PKIX");
-    own.init(store, new char[0]);
-    var trusted = TrustManagerFactory.getInstance("PKIX");
-    trusted.init(store);
-    var context = SSLContext.getInstance("TLSv1.3");
-    context.init(own.getKeyManagers(), trusted.getTrustManagers(), null);
-    return context;
-  }
-
   @BeforeEach
   void start() throws Exception {
-    tls = selfSigned();
+    tls = SelfSignedTls.context();
     source = new Node("target");
     target = new Node("source");
     var mounts =

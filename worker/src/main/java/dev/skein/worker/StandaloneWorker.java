@@ -100,6 +100,7 @@ public final class StandaloneWorker implements AutoCloseable {
     FileTree.delete(directory.resolve(NodeTransfers.TAGS));
     FileTree.delete(directory.resolve(NodeLeases.RECORDS));
     FileTree.delete(directory.resolve(WorkerNode.KEPT_LOGS));
+    FileTree.delete(directory.resolve(WorkerNode.FLOATING));
     FileTree.delete(directory.resolve(WorkerNode.JOURNAL));
   }
 

@@ -1,6 +1,7 @@
 package dev.skein.worker;
 
 import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.net.Namespace;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
@@ -8,15 +9,18 @@ import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Networks;
+import dev.skein.model.NumericAddress;
 import dev.skein.model.SystemAuthorities;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.tunnel.Tunnel;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.FloatingOrder;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeFloating;
 import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.worker.agent.Agent;
@@ -32,6 +36,7 @@ import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.engine.ContainerNetworks;
 import dev.skein.worker.engine.DockerEngineServices;
+import dev.skein.worker.floating.NodeFloatingAddress;
 import dev.skein.worker.image.registry.RegistryConfig;
 import dev.skein.worker.image.service.ImageArchives;
 import dev.skein.worker.image.service.ImageService;
@@ -84,6 +89,7 @@ public final class WorkerNode implements AutoCloseable {
   private static final Duration TAKEOVER_PATIENCE = Duration.ofMinutes(1);
   static final String JOURNAL = "journal";
   static final String KEPT_LOGS = "logs";
+  static final String FLOATING = "floating";
 
   private static final Duration DISK_CHECK_PERIOD = Duration.ofSeconds(30);
 
@@ -92,6 +98,7 @@ public final class WorkerNode implements AutoCloseable {
   private final MeshDriver driver;
   private final NodeRouting routing;
   private final RouteProber prober;
+  private final NodeFloatingAddress floating;
   private final InetAddress address;
   private final Tunnel tunnel;
   private final HostTaskNetwork hostPorts;
@@ -173,6 +180,13 @@ public final class WorkerNode implements AutoCloseable {
     volumes = new NodeVolumes(config, transfers, runtimes, migrator, leader);
     mesh = NodeMesh.open(config, networks, blocking);
     routing = new NodeRouting(mesh::route, routingStore);
+    floating =
+        new NodeFloatingAddress(
+            Namespace.HOST,
+            config.directory().resolve(FLOATING),
+            floatingObstacle(config),
+            config.nanoTime(),
+            this::describeOnceTakenOver);
     prober =
         new RouteProber(
             id -> agent.join().task(id), (id, result) -> agent.join().routeProbed(id, result));
@@ -244,6 +258,20 @@ public final class WorkerNode implements AutoCloseable {
     services.add(images);
     services.add(new NetworkDoctorService(networks));
     local = new InProcessGrpcServer(services);
+  }
+
+  private static String floatingObstacle(WorkerConfig config) {
+    if (!config.everyAddress()) {
+      return "it listens only on a loopback address";
+    }
+    return System.getProperty("user.name", "").equals("root")
+        ? ""
+        : "its daemon does not run as root";
+  }
+
+  /// The cluster's floating address, which is not one of this node's own; empty if there is none.
+  public Optional<InetAddress> floatingAddress() {
+    return floating.report().map(NodeFloating::getAddress).flatMap(NumericAddress::parse);
   }
 
   private void tendDisk() {
@@ -324,6 +352,9 @@ public final class WorkerNode implements AutoCloseable {
     if (message.hasTunnel()) {
       tunnel.update(message.getTunnel());
     }
+    if (message.hasFloating() && !leaving) {
+      floating.follow(message.getFloating());
+    }
     routing.received(message);
     volumes.received(message);
     if (message.hasAccepted()) {
@@ -402,6 +433,7 @@ public final class WorkerNode implements AutoCloseable {
   /// Takes over an earlier worker's tasks, then connects to the managers and runs tasks. Returns at
   /// once.
   public void start() {
+    floating.start();
     takeover.start();
     watcher.start();
     meter.start();
@@ -465,6 +497,7 @@ public final class WorkerNode implements AutoCloseable {
     networks.describe(description);
     description.addCapabilities(networks.tunnelCapability());
     tunnel.report().ifPresent(description::setTunnel);
+    floating.report().ifPresent(description::setFloating);
     engine.describe(description);
     volumes.describe(description);
     description.setBoot(reboot.describe());
@@ -557,6 +590,7 @@ public final class WorkerNode implements AutoCloseable {
   /// unreachable.
   public CompletableFuture<Void> stopAllTasks() {
     leaving = true;
+    floating.follow(FloatingOrder.getDefaultInstance());
     return agent.thenCompose(Agent::stopAllTasks);
   }
 
@@ -589,6 +623,7 @@ public final class WorkerNode implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
+    floating.close(!leaving);
     local.close();
     volumes.close();
     if (leaving) {

@@ -8,8 +8,8 @@ import java.util.HexFormat;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Sets up links in one namespace by rtnetlink(7). It has only the requests that every task's start
-/// makes, where a process for each would cost too much; all else goes through [Namespace#ip]. The
+/// Sets up links in one namespace by rtnetlink(7). It has only the requests that are made often,
+/// where a process for each would cost too much; all else goes through [Namespace#ip]. The
 /// constants have the names of the kernel's headers. Not thread-safe.
 public final class Netlink implements AutoCloseable {
 
@@ -34,8 +34,10 @@ public final class Netlink implements AutoCloseable {
   private static final int VETH_INFO_PEER = 1;
 
   private static final int RTM_NEWADDR = 20;
+  private static final int RTM_DELADDR = 21;
   private static final int IFA_LOCAL = 2;
   private static final int IFA_BROADCAST = 4;
+  private static final int IFA_CACHEINFO = 6;
   private static final int IFA_F_NODAD = 2;
 
   private static final int RTM_NEWROUTE = 24;
@@ -124,6 +126,26 @@ public final class Netlink implements AutoCloseable {
       body.with(IFA_BROADCAST, last.putInt(0, last.getInt(0) | (-1 >>> prefixLength)).array());
     }
     ask("add an address to " + link, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, body);
+  }
+
+  /// Adds or renews an IPv4 address without a subnet, which the kernel removes after its lifetime.
+  /// On `lo` it gets the scope of a link, or links without an address would send from it.
+  public void lease(String link, InetAddress address, int seconds) throws IOException {
+    var lifetimes = new NetlinkBuffer().word(seconds).word(seconds).word(0).word(0);
+    var body = single(link, address).with(IFA_CACHEINFO, lifetimes.bytes());
+    ask("add an address to " + link, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, body);
+  }
+
+  /// Removes an address of [#lease].
+  public void release(String link, InetAddress address) throws IOException {
+    ask("remove an address from " + link, RTM_DELADDR, 0, single(link, address));
+  }
+
+  private NetlinkBuffer single(String link, InetAddress address) throws IOException {
+    return new NetlinkBuffer()
+        .octets(AF_INET, Integer.SIZE, 0, link.equals("lo") ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE)
+        .word(index(link))
+        .with(IFA_LOCAL, address.getAddress());
   }
 
   /// Adds or replaces a route.

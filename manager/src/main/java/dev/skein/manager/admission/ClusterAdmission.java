@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.access.admission.ApiPortRules;
+import dev.skein.manager.floating.admission.FloatingRules;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.mutation.AdmissionResult;
@@ -60,6 +61,7 @@ record ClusterAdmission(SecureRandom random) {
       TunnelRules.checkChange(state, spec.getTunnel());
       ClusterRoutingRules.checkChange(state, spec.getRouting());
       ApiPortRules.checkChange(state, spec);
+      FloatingRules.checkChange(state, spec.getFloating());
       updated.setSpec(spec);
       schedule(state, cluster.getSpec(), updated);
       if (request.getSpec().getName().isEmpty()) {
@@ -135,6 +137,7 @@ record ClusterAdmission(SecureRandom random) {
     SpecLimits.checkLabels("cluster", spec.getLabelsMap());
     ClusterRoutingRules.check(spec.getRouting());
     ApiPortRules.check(spec);
+    FloatingRules.check(spec.getFloating());
     var dispatcher = spec.getDispatcher();
     DurationRules.checkAtLeast(
         "heartbeat period",

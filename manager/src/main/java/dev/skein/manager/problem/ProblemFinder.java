@@ -3,6 +3,7 @@ package dev.skein.manager.problem;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
+import dev.skein.manager.floating.query.FloatingProblems;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.member.query.QuorumProblems;
 import dev.skein.manager.node.query.HostProblems;
@@ -42,6 +43,7 @@ public final class ProblemFinder {
           HostProblems::of,
           LogForwardingProblems::of,
           TunnelProblems::of,
+          FloatingProblems::of,
           QuorumProblems::of,
           UpgradeProblems::of,
           UpgradeProblems::ofReboot,

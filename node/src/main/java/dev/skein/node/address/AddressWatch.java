@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
 import java.time.Duration;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,7 +49,16 @@ public final class AddressWatch {
     }
     AddressCheck check;
     try {
-      check = AddressCheck.of(present, NodeAddress.byInterface(), place(present, leader));
+      var interfaces = new TreeMap<>(NodeAddress.byInterface());
+      // A node must never move to the floating address.
+      var floating =
+          worker
+              .floatingAddress()
+              .filter(each -> !AddressCheck.addresses(present).contains(each.getHostAddress()))
+              .orElse(null);
+      interfaces.replaceAll(
+          (_, all) -> all.stream().filter(each -> !each.equals(floating)).toList());
+      check = AddressCheck.of(present, interfaces, place(present, leader));
     } catch (UncheckedIOException e) {
       LOG.debug("the interfaces could not be read", e);
       return null;

@@ -64,6 +64,11 @@ final class SharedLabStoryTest {
   @ReleaseOnly(cheaper = "AddressCheckTest")
   final class Address extends AddressStory {}
 
+  @Nested
+  @Order(3)
+  @ReleaseOnly(cheaper = {"FloatingAddressTest", "FloatingAsRootTest"})
+  final class Floating extends FloatingStory {}
+
   /// Last, because it ends without a quorum.
   @Nested
   @Order(4)

@@ -195,6 +195,12 @@ public final class SwarmCommands {
     arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
     arguments.copy("encrypt", spec, "Tunnel.Enabled");
     arguments.copy("encrypt-port", spec, "Tunnel.Port");
+    if (arguments.has("floating-address") && arguments.text("floating-address", "").isEmpty()) {
+      spec.remove("Floating");
+    } else {
+      arguments.copy("floating-address", spec, "Floating.Address");
+    }
+    arguments.copy("floating-address-job", spec, "Floating.Job");
     ClusterBackupFlags.apply(spec, arguments);
     ClusterLogFlags.apply(spec, arguments);
     ClusterRoutingFlags.apply(spec, arguments);
@@ -376,6 +382,14 @@ public final class SwarmCommands {
             ENCRYPT,
             ENCRYPT_PORT,
             Flag.string("name", "string", "The swarm's name in notifications"),
+            Flag.string(
+                "floating-address",
+                "ip",
+                "IPv4 address that moves to a living node; '' to remove it"),
+            Flag.string(
+                "floating-address-job",
+                "service",
+                "Global job that each new holder of that address runs; '' for none"),
             SwarmUnlockCommands.AUTOLOCK)
         .flags(ClusterBackupFlags.all())
         .flags(ClusterLogFlags.all())
@@ -385,6 +399,7 @@ public final class SwarmCommands {
             "skein swarm update --placement-strategy binpack",
             "skein swarm update --auto-rebalance",
             "skein swarm update --encrypt",
+            "skein swarm update --floating-address 192.168.1.50",
             "skein swarm update --log-keep-for 30d --log-forward tls://logs.example.com:6514",
             "skein swarm update --acme-agree-terms --acme-email admin@example.com",
             "skein swarm update --backup-schedule @daily --backup-dir /backups --backup-secret"

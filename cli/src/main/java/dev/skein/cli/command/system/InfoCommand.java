@@ -75,6 +75,13 @@ public final class InfoCommand {
         sheet.inner("Encryption", phase.isEmpty() ? "off" : phase);
         Json.texts(info, "Swarm.Cluster.TunnelWaits")
             .forEach(each -> sheet.inner(" Waiting", each));
+        String floating = Json.text(info, "Swarm.Cluster.Spec.Floating.Address");
+        if (!floating.isEmpty()) {
+          String holder = Json.text(info, "Swarm.Cluster.FloatingHolder.NodeName");
+          sheet.inner("Floating Address", floating);
+          sheet.inner(" Holder", holder.isEmpty() ? "none" : holder);
+          sheet.innerIf(" Job", Json.text(info, "Swarm.Cluster.Spec.Floating.Job"));
+        }
         sheet.inner("Managers", Long.toString(Json.number(info, "Swarm.Managers", 0)));
         sheet.inner("Nodes", Long.toString(Json.number(info, "Swarm.Nodes", 0)));
         ClusterBackupFlags.show(Json.object(info, "Swarm.Cluster"), sheet);

@@ -41,6 +41,7 @@ record ProblemScope(ReadScope scope) {
           PROBLEM_TYPE_RUNTIME_DOWN,
           PROBLEM_TYPE_ENCRYPTION_FAILING,
           PROBLEM_TYPE_PEERS_UNREACHED,
+          PROBLEM_TYPE_FLOATING_ADDRESS,
           PROBLEM_TYPE_IMAGE_COPIES ->
           scope.seesAll();
       default -> false;

@@ -221,7 +221,11 @@ public final class ReadScope {
 
   /// Returns the cluster without its tokens, keys, backups, upgrades and moves.
   private static Cluster outline(Cluster cluster) {
-    return Cluster.newBuilder()
+    var shown = Cluster.newBuilder();
+    if (cluster.hasFloatingHolder()) {
+      shown.setFloatingHolder(cluster.getFloatingHolder());
+    }
+    return shown
         .setId(cluster.getId())
         .setVersion(cluster.getVersion())
         .setCreatedAt(cluster.getCreatedAt())

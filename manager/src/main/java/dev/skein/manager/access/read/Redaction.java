@@ -48,6 +48,8 @@ public final class Redaction {
           DriverConfig name
           EngineDescription engine_version
           FileTarget name uid gid
+          FloatingHolder address node_id node_name
+          FloatingSettings address job
           Image tags media_type build_inputs
           ImageHolder node_id
           Ipam driver
@@ -62,6 +64,7 @@ public final class Redaction {
           NetworkAttachmentConfig target aliases ipv4_address ipv6_address
           NetworkSpec driver
           NodeDescription hostname data_path_addr
+          NodeFloating address
           NodeStatus addr
           Placement constraints
           Platform architecture os
@@ -112,6 +115,7 @@ public final class Redaction {
           ImageHolder error
           LocalNodeInfo error
           Node manager_problem
+          NodeFloating refusal
           NodeStatus message
           Problem text cause repair
           ProxyOutage reason

@@ -1,6 +1,8 @@
 package dev.skein.manager.plan.loop;
 
 import dev.skein.manager.capacity.rearrange.RearrangePlanner;
+import dev.skein.manager.floating.plan.FloatingJobPlanner;
+import dev.skein.manager.floating.plan.FloatingPlanner;
 import dev.skein.manager.image.plan.ImagePlanner;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
@@ -52,6 +54,8 @@ public final class Planners {
         new VolumeJobReaper(),
         new CaRotationPlanner(),
         new TunnelPlanner(),
+        new FloatingPlanner(),
+        new FloatingJobPlanner(),
         new PortPlanner(),
         new AddressPlanner(),
         new CronJobPlanner(),

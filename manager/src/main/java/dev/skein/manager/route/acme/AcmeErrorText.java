@@ -1,5 +1,6 @@
 package dev.skein.manager.route.acme;
 
+import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Routes;
@@ -88,9 +89,12 @@ final class AcmeErrorText {
   }
 
   private static String check(AcmeFailure failure, String detail, ClusterState state) {
-    var nodes =
+    var own =
         state.nodes().values().stream()
-            .flatMap(node -> Stream.of(NodeStates.outerAddress(node), node.getStatus().getAddr()))
+            .flatMap(node -> Stream.of(NodeStates.outerAddress(node), node.getStatus().getAddr()));
+    var floating = ClusterFloating.settings(state).getAddress();
+    var nodes =
+        Stream.concat(floating.isEmpty() ? Stream.empty() : Stream.of(floating), own)
             .distinct()
             .toList();
     var ours =

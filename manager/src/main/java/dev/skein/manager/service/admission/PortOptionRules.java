@@ -2,6 +2,7 @@ package dev.skein.manager.service.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.NumericAddress;
@@ -82,6 +83,9 @@ final class PortOptionRules {
         .flatMap(port -> Ports.address(port).stream())
         .distinct()
         .filter(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
+        .filter(
+            address ->
+                !address.getHostAddress().equals(ClusterFloating.settings(state).getAddress()))
         .filter(address -> state.nodes().values().stream().noneMatch(node -> has(node, address)))
         .map(
             address ->

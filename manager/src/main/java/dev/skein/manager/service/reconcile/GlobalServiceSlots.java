@@ -20,9 +20,12 @@ public record GlobalServiceSlots(List<Slot> unfilled, boolean any) {
   public static GlobalServiceSlots of(Service service, ClusterState state) {
     var requirements = new RequirementsCache(service).currentRequirements();
     var unfilled = new ArrayList<Slot>();
-    var any = false;
+    // The job of the floating address waits for its holder, and no other node may get its task.
+    var isTied = service.getJobStatus().hasFloatingHolder();
+    var holderId = service.getJobStatus().getFloatingHolder().getNodeId();
+    var any = isTied;
     for (var node : state.nodes().values()) {
-      if (requirements.refusalOf(node) == null) {
+      if ((!isTied || node.getId().equals(holderId)) && requirements.refusalOf(node) == null) {
         any = true;
         var slot =
             Slot.ofNode(service.getId(), node.getId()).inIteration(JobRuns.iteration(service));

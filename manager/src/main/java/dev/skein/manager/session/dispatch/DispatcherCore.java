@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.floating.session.FloatingFeed;
 import dev.skein.manager.image.session.ImageFeed;
 import dev.skein.manager.route.session.RoutingFeed;
 import dev.skein.manager.route.state.ClusterRoutes;
@@ -90,7 +91,7 @@ public final class DispatcherCore {
     routing = new RoutingFeed(sessions, state, () -> mesh.wakeAt() == null);
     volumes = new VolumeFeed(sessions, state);
     // A node gets the messages of one event in this order.
-    feeds = List.of(tunnel, routing, volumes, new ImageFeed(sessions));
+    feeds = List.of(tunnel, routing, volumes, new ImageFeed(sessions), new FloatingFeed(sessions));
     drains = new ConnectionDrains(state, mesh, networks, sessions::mayBeSignalled, now);
     managers = managers(state);
   }

@@ -110,6 +110,14 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasBoot()) {
       taken.setBoot(boot(told.getBoot()));
     }
+    if (told.hasFloating()) {
+      var floating = told.getFloating();
+      taken
+          .getFloatingBuilder()
+          .setAddress(intake.line("address", floating.getAddress(), ReportSanitizer.WORD_CHARS))
+          .setHeld(floating.getHeld())
+          .setRefusal(intake.line("reason", floating.getRefusal(), ReportSanitizer.WORD_CHARS));
+    }
     networks(told, taken);
     return taken.build();
   }

@@ -68,6 +68,13 @@ public final class AssignmentBuilder {
         assigned.setSpec(expanded(state, service, task, revision.getTask()));
       }
     }
+    var holder = service.getJobStatus().getFloatingHolder();
+    if (assigned.hasSpec() && isAssigned(task) && holder.getNodeId().equals(task.getNodeId())) {
+      assigned
+          .getSpecBuilder()
+          .getContainerSpecBuilder()
+          .addEnv("SKEIN_FLOATING_ADDRESS=" + holder.getAddress());
+    }
     var node = state.node(task.getNodeId());
     if (node != null && SecretDelivery.hasTemplate(assigned.getSpec(), state)) {
       assigned.setTemplateContext(TemplateExpander.context(service, node, task).toString());

@@ -45,15 +45,15 @@ public final class ArpSocket implements AutoCloseable {
     }
   }
 
-  /// Broadcasts a request.
-  public void send(Packet packet) throws IOException {
+  /// Broadcasts a request. If the link does not accept it, it is lost, as on a wire.
+  public void send(Packet packet) {
     var bytes = ByteBuffer.allocate(PACKET_BYTES).putLong(REQUEST);
     putMac(bytes, packet.senderMac).putInt(packet.senderIp);
     putMac(bytes, packet.targetMac).putInt(packet.targetIp);
     try (var arena = Arena.ofConfined()) {
       var data = arena.allocateFrom(JAVA_BYTE, bytes.array());
       var to = arena.allocateFrom(JAVA_BYTE, broadcast);
-      Libc.call("sendto", descriptor, data, PACKET_BYTES, 0, to, broadcast.length);
+      var _ = Libc.attempt("sendto", descriptor, data, PACKET_BYTES, 0, to, broadcast.length);
     }
   }
 

@@ -125,7 +125,7 @@ abstract class FloatingStory extends LabStory {
   }
 
   @Test
-  void theAddressMovesWhenItsHolderIsKilledDrainedOrCutOff() throws Exception {
+  void theAddressMovesWhenItsHolderIsKilledDrainedCutOffOrPaused() throws Exception {
     runs = Files.createFile(directory.resolve("floating-runs"));
     var cli = besides(null);
     cli.ok("network", "create", "--driver", "overlay", "front");
@@ -175,6 +175,12 @@ abstract class FloatingStory extends LabStory {
     cut.end();
     awaitReady(third);
     assertThat(holders()).containsExactly(fourth);
+
+    var pause = inject("pause", fourth, Map.of());
+    var fifth = awaitMove("a pause", fourth);
+    pause.end();
+    awaitReady(fourth);
+    assertThat(holders()).containsExactly(fifth);
 
     cli.ok("swarm", "update", "--floating-address", "");
     Await.soon("no node has the address", () -> assertThat(holders()).isEmpty());

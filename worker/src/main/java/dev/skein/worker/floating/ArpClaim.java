@@ -86,7 +86,7 @@ final class ArpClaim implements AutoCloseable {
     }
   }
 
-  private void send(int from) throws IOException {
+  private void send(int from) {
     socket.send(new ArpSocket.Packet(link.mac(), from, order.getClaim(), address));
   }
 

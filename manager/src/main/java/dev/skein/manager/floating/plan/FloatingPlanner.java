@@ -49,7 +49,7 @@ public final class FloatingPlanner implements Planner {
     if (isSameAddress && next.getNodeId().equals(before.getNodeId())) {
       return next.setEpoch(before.getEpoch()).build();
     }
-    // The time also exceeds the epochs that a restore or a removal of the setting has forgotten.
+    // The time also exceeds the epochs that a removal of the setting has forgotten.
     var epoch = Math.max(Integer.toUnsignedLong(before.getEpoch()) + 1, now.getEpochSecond());
     return next.setEpoch((int) epoch).build();
   }

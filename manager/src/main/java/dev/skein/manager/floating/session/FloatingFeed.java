@@ -62,7 +62,9 @@ public final class FloatingFeed implements NodeFeed {
         && holder.getNodeId().equals(nodeId)
         && holder.getAddress().equals(settings.getAddress())) {
       // Neither all zeros nor all ones, which other programs put where the claim travels.
-      long mark = (cluster.getId().hashCode() & 0x7cff) | 0x0200;
+      // A restored copy of the cluster must not take the address from the original.
+      var identity = cluster.getId() + cluster.getRestoration().getIndex();
+      long mark = (identity.hashCode() & 0x7cff) | 0x0200;
       order
           .setClaim((mark << Integer.SIZE) | Integer.toUnsignedLong(holder.getEpoch()))
           .setRestartTimeout(Times.proto(Defaults.restartTimeout(cluster)));

@@ -2,6 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
+import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.ControlCore;
@@ -9,6 +10,7 @@ import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.plan.VolumeStandbyPlanner;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
@@ -16,6 +18,7 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.TreeSet;
@@ -24,6 +27,8 @@ import java.util.TreeSet;
 /// one of its tasks has changed since the last check. For services with a task on each node, a
 /// changed node counts too.
 final class IdleInvariants {
+  private static final Duration STANDBY_LOOK_MAX = Duration.ofSeconds(10);
+
   private DirtyKeys changed = new DirtyKeys();
 
   /// Records what a commit changed.
@@ -100,7 +105,11 @@ final class IdleInvariants {
   /// Planners look only at changes. Planners that look at everything must find nothing more to do.
   static void checkAgainstFreshLook(
       ClusterState state, ControlCore core, List<Planner> fresh, Instant clock) {
-    var other = new ControlCore(fresh, state);
+    // The planner of standbys examines the changes of tasks together, a little later.
+    var due = core.alarms().getOrDefault(new DirtyKey.OfVolumeJobs(), Instant.MAX);
+    var looksSoon = !due.isAfter(core.time(clock).plus(STANDBY_LOOK_MAX));
+    var prompt = fresh.stream().filter(it -> !(looksSoon && it instanceof VolumeStandbyPlanner));
+    var other = new ControlCore(prompt.toList(), state);
     for (var set : other.plan(core.time(clock))) {
       for (var change : set.getChangesList()) {
         require(

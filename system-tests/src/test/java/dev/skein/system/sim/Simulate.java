@@ -101,7 +101,7 @@ public final class Simulate {
 
   /// Runs seeds in parallel.
   ///
-  /// @param reached is told the cases that migrations have reached, on any thread
+  /// @param reached is told the cases that migrations and standbys have reached, on any thread
   public static List<Failure> failures(long from, long count, Consumer<String> reached) {
     return LongStream.range(from, from + count)
         .parallel()
@@ -114,7 +114,7 @@ public final class Simulate {
     try {
       var cluster = new SimulatedCluster(seed);
       cluster.run();
-      cluster.machines().reached.forEach(reached);
+      cluster.reached().forEach(reached);
       return List.of();
     } catch (RuntimeException problem) {
       return List.of(

@@ -31,8 +31,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 /// [#run] throws a [Violation] if something happens that must not. Used by one thread; each run
 /// needs a new object.
 public final class SimulatedCluster {
-  /// How long faults happen.
+  /// How long faults happen; twice as long with standbys, whose failovers wait for a lease.
   static final Duration CHAOS = Duration.ofSeconds(90);
 
   /// Time limit for the cluster to settle afterwards. Longer than any remaining delay: a restart's,
@@ -75,6 +77,8 @@ public final class SimulatedCluster {
   private final VolumeInvariant volumes = new VolumeInvariant();
   private final SimulatedVolumeJobs volumeJobs;
   private final SimulatedVms machines;
+  private final SimulatedStandbys standbys;
+  private final boolean hasStandbys;
   private final boolean hasVolumes;
   private final boolean hasMachines;
   private final boolean hasRoutes;
@@ -82,6 +86,9 @@ public final class SimulatedCluster {
   private final TreeMap<String, SimulatedWorker> workers = new TreeMap<>();
   private @Nullable Consumer<String> trace;
   private @Nullable SimulatedManager leader;
+  private final Set<String> reached = new TreeSet<>();
+  private @Nullable StandbyMutation mutation;
+  private Duration leaderSkew = Duration.ZERO;
   private boolean calm;
   private long sessions;
   private int nodes;
@@ -96,6 +103,7 @@ public final class SimulatedCluster {
   public SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners) {
     hasVolumes = seed / 100 % 10 == 1;
     hasMachines = SimulatedVms.areIn(seed);
+    hasStandbys = SimulatedStandbys.areIn(seed);
     hasRoutes = seed % 1_000 >= 200;
     var random = new SplittableRandom(seed);
     this.planners = planners;
@@ -106,8 +114,15 @@ public final class SimulatedCluster {
     this.user = new SimulatedUser(this, chance, ids);
     this.volumeJobs = new SimulatedVolumeJobs(this, chance, ids);
     this.machines = new SimulatedVms(this, chance, ids);
+    this.standbys = new SimulatedStandbys(this, time, chance, ids);
     this.stacks = SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;
     log.read(this::committed);
+  }
+
+  /// A cluster whose nodes have a bug, to test that it is noticed.
+  SimulatedCluster(long seed, StandbyMutation mutation) {
+    this(seed);
+    this.mutation = mutation;
   }
 
   /// Reports every change of the state, one line each.
@@ -139,7 +154,7 @@ public final class SimulatedCluster {
     passUntil(START.plusSeconds(2));
     time.after(chance.millis(10, 500), this::userActs);
     time.after(chance.millis(500, 5_000), this::somethingBreaks);
-    passUntil(START.plus(CHAOS));
+    passUntil(START.plus(hasStandbys ? CHAOS.multipliedBy(2) : CHAOS));
     calmDown();
     awaitConvergence();
     ProblemInvariant.check(state(), time.now());
@@ -161,6 +176,7 @@ public final class SimulatedCluster {
     workers.values().forEach(SimulatedWorker::start);
     for (var worker : workers.values()) {
       worker.cutOff(false);
+      worker.pause(false);
       worker.stall(false);
       worker.fillDisk(false);
       worker.slowRegistry(false);
@@ -175,6 +191,7 @@ public final class SimulatedCluster {
       var reason = stacks == null ? null : stacks.whyNot();
       reason = reason != null ? reason : volumeJobs.whyNot();
       reason = reason != null ? reason : machines.whyNot();
+      reason = reason != null || !hasStandbys ? reason : standbys.whyNot();
       reason = reason != null ? reason : convergence.whyNot();
       if (reason == null) {
         return;
@@ -184,6 +201,7 @@ public final class SimulatedCluster {
       }
       user.repair();
       user.resumePaused();
+      standbys.repair();
       if (stacks != null) {
         stacks.repair();
       }
@@ -201,19 +219,29 @@ public final class SimulatedCluster {
       if (stacks != null) {
         stacks.act();
       }
-      if (hasVolumes) {
+      if (hasStandbys) {
+        standbys.act();
+      }
+      // Other actions are rarer with standbys, or few of those would last until their failovers.
+      if (hasVolumes && (!hasStandbys || chance.in(6))) {
         volumeJobs.act();
       }
       if (hasMachines) {
         machines.act();
       }
-      user.act();
+      if (!hasStandbys || chance.in(4)) {
+        user.act();
+      }
       time.after(chance.millis(50, 4_000), this::userActs);
     }
   }
 
   private void somethingBreaks() {
     if (calm) {
+      return;
+    } else if (hasStandbys && !chance.in(3)) {
+      standbys.faults().strike();
+      time.after(chance.millis(2_000, 25_000), this::somethingBreaks);
       return;
     }
     switch (chance.below(12)) {
@@ -259,29 +287,54 @@ public final class SimulatedCluster {
   }
 
   private void changeLeader() {
+    if (leader != null) {
+      leader.die();
+      electAfter(chance.millis(50, 2_000));
+    }
+  }
+
+  /// Takes all managers away for a while.
+  void loseLeader(Duration length) {
+    if (leader != null) {
+      trace("there is no leader for %s", length);
+      leader.die();
+      electAfter(length);
+    }
+  }
+
+  /// Cuts the leader and one node off from the other managers, which elect a new leader. The old
+  /// leader does not notice for a while.
+  void deposeLeader(SimulatedWorker follower, Duration length) {
     var old = leader;
     if (old != null) {
-      old.die();
-      leader = null;
-      time.after(
-          chance.millis(50, 2_000),
-          () -> {
-            if (leader == null) {
-              elect();
-            }
-          });
+      trace("%s stays with an old leader for %s", follower.id(), length);
+      elect();
+      old.lose(worker -> worker != follower);
+      time.after(length, old::die);
     }
+  }
+
+  private void electAfter(Duration delay) {
+    leader = null;
+    time.after(
+        delay,
+        () -> {
+          if (leader == null) {
+            elect();
+          }
+        });
   }
 
   private void elect() {
     log.elect();
+    leaderSkew = chance.millis(-1_000, 1_000);
     leader =
         new SimulatedManager(
             time,
             log,
             planners.apply(ids),
             ids,
-            chance.millis(-1_000, 1_000),
+            leaderSkew,
             admission,
             id -> worker(id).hostAnswers(),
             this::idle);
@@ -375,6 +428,40 @@ public final class SimulatedCluster {
     return machines;
   }
 
+  SimulatedStandbys standbys() {
+    return standbys;
+  }
+
+  /// How far the clock of the latest leader is ahead.
+  Duration leaderSkew() {
+    return leaderSkew;
+  }
+
+  /// Whether the faults have stopped.
+  boolean isCalm() {
+    return calm;
+  }
+
+  boolean has(StandbyMutation bug) {
+    return mutation == bug;
+  }
+
+  /// Whether two nodes reach each other. With standbys, that is independent of the managers.
+  boolean connects(SimulatedWorker one, SimulatedWorker other) {
+    return hasStandbys
+        ? standbys.faults().connects(one, other)
+        : !one.isCutOff() && !other.isCutOff();
+  }
+
+  void reach(String what) {
+    reached.add(what);
+  }
+
+  /// The cases that have occurred.
+  Set<String> reached() {
+    return reached;
+  }
+
   /// The clients' load on the services.
   SimulatedLoad load() {
     return load;
@@ -462,6 +549,7 @@ public final class SimulatedCluster {
     volumes.check(commit, time.now());
     machines.check(commit);
     volumeJobs.check(commit);
+    standbys.check(commit);
     JobInvariants.check(commit);
     if (stacks != null) {
       deployments.check(commit, time.now());
@@ -506,6 +594,10 @@ public final class SimulatedCluster {
 
   boolean hasMachines() {
     return hasMachines;
+  }
+
+  boolean hasStandbys() {
+    return hasStandbys;
   }
 
   /// Whether services may have routes: from seed 200 on in each thousand.

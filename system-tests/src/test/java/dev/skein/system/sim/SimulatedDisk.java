@@ -5,7 +5,10 @@ import static dev.skein.system.sim.CommitInvariants.require;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.volume.job.JobStep;
 import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -23,10 +26,20 @@ final class SimulatedDisk {
   /// The jobs whose staging directories survive a power failure.
   private final Set<String> complete = new HashSet<>();
 
+  /// The old copies that never expire.
+  private final List<Copy> kept = new ArrayList<>();
+
   private final String nodeId;
+  private final SimulatedTime time;
 
   static final class Data {
-    long writes;
+    /// The true time of each write.
+    private final List<Instant> writes = new ArrayList<>();
+
+    /// The data that a failover has replaced with this data.
+    final List<Data> predecessors = new ArrayList<>();
+
+    private boolean isSucceeded;
 
     /// The node that the state has named last.
     String owner;
@@ -34,20 +47,39 @@ final class SimulatedDisk {
     Data(String owner) {
       this.owner = owner;
     }
+
+    private void succeed() {
+      for (var former : predecessors) {
+        former.isSucceeded = true;
+        former.succeed();
+      }
+      predecessors.clear();
+    }
   }
 
   static final class Copy {
     final Data data;
-    long writes;
+    int writes;
     @Nullable String sealedBy;
 
-    Copy(Data data, long writes) {
+    Copy(Data data, int writes) {
       this.data = data;
       this.writes = writes;
     }
+
+    /// The time of its last write.
+    Instant since() {
+      return writes == 0 ? Instant.MIN : data.writes.get(writes - 1);
+    }
+
+    /// The time of the first write that it lacks.
+    Instant until() {
+      return writes == data.writes.size() ? Instant.MAX : data.writes.get(writes);
+    }
   }
 
-  SimulatedDisk(String nodeId) {
+  SimulatedDisk(String nodeId, SimulatedTime time) {
+    this.time = time;
     this.nodeId = nodeId;
   }
 
@@ -67,7 +99,15 @@ final class SimulatedDisk {
   /// A task writes to a copy that it has open, wherever that is now.
   void write(String name, Copy copy) {
     requireLatest(name, copy);
-    copy.writes = ++copy.data.writes;
+    require(
+        !copy.data.isSucceeded,
+        "a task serves with volume %s on %s %s",
+        name,
+        nodeId,
+        StandbyInvariant.TWO_COPIES);
+    copy.data.succeed();
+    copy.data.writes.add(time.now());
+    copy.writes++;
   }
 
   /// Only the copy of the node that the state names may be usable, and it has every write.
@@ -88,11 +128,11 @@ final class SimulatedDisk {
         nodeId,
         copy.data.owner);
     require(
-        copy.writes == copy.data.writes,
+        copy.writes == copy.data.writes.size(),
         "volume %s on %s has lost %d writes",
         name,
         nodeId,
-        copy.data.writes - copy.writes);
+        copy.data.writes.size() - copy.writes);
   }
 
   boolean isSealed(String name, VolumeJob job) {
@@ -106,6 +146,23 @@ final class SimulatedDisk {
 
   Map<String, Copy> staging(VolumeJob job) {
     return Objects.requireNonNull(staged.get(job.getId()));
+  }
+
+  /// Makes a standby's copies the job's staging directory.
+  void stage(VolumeJob job, Map<String, Copy> copies) {
+    staged.put(job.getId(), new TreeMap<>(copies));
+    complete.add(job.getId());
+  }
+
+  void setAside(Copy copy, boolean expires) {
+    if (!expires) {
+      kept.add(copy);
+    }
+  }
+
+  /// Whether an old copy that never expires has all the data.
+  boolean keeps(Data data) {
+    return kept.stream().anyMatch(copy -> copy.data == data && copy.until().equals(Instant.MAX));
   }
 
   /// Does to one volume what `VolumeStaging` does for the step.
@@ -125,7 +182,7 @@ final class SimulatedDisk {
         }
       }
       case RESERVE -> {
-        if (copy != null && !job.getSourceNodeId().equals(nodeId)) {
+        if (copy != null && job.getStandbyId().isEmpty() && !job.getSourceNodeId().equals(nodeId)) {
           throw new IOException("a volume " + name + " exists already");
         }
         staged.computeIfAbsent(id, _ -> new TreeMap<>()).putIfAbsent(name, blank());
@@ -134,18 +191,22 @@ final class SimulatedDisk {
       case COMPLETE, MARK -> complete.add(id);
       case RETIRE -> {
         if (isSealed) {
-          volumes.remove(name);
+          setAside(volumes.remove(name), job.hasKeepOld());
         }
       }
       case PLACE -> {
         var arrived = staging(job).remove(name);
+        var displaces = isSealed || !job.getStandbyId().isEmpty();
         require(
-            arrived == null ? copy != null && !isSealed : copy == null || isSealed,
+            arrived == null ? copy != null && !isSealed : copy == null || displaces,
             "job %s can't put volume %s in place on %s",
             id,
             name,
             nodeId);
         if (arrived != null) {
+          if (copy != null) {
+            setAside(copy, isSealed && job.hasKeepOld());
+          }
           volumes.put(name, arrived);
         }
       }

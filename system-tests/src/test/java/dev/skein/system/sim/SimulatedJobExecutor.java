@@ -3,6 +3,7 @@ package dev.skein.system.sim;
 import static dev.skein.system.sim.CommitInvariants.require;
 
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.model.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
@@ -18,6 +19,8 @@ import dev.skein.worker.volume.job.VolumeJobEvent.VolumeUse;
 import dev.skein.worker.volume.job.VolumeJobScheduler;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -32,10 +35,22 @@ final class SimulatedJobExecutor {
   /// Shorter than on a real node, so that a copy can give up while the faults last.
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
+  private static final Set<JobStep> ON_LEASE =
+      EnumSet.of(
+          JobStep.LEASE,
+          JobStep.PROMISE,
+          JobStep.REFUSE,
+          JobStep.RESUME,
+          JobStep.FORGET,
+          JobStep.DEPOSE);
+
+  private static final Set<JobStep> ON_STANDBY =
+      EnumSet.of(JobStep.FETCH, JobStep.COMMIT, JobStep.APPLY, JobStep.SHELVE);
+
   private final SimulatedWorker worker;
   private final SimulatedDisk disk;
   private final SimulatedCluster cluster;
-  private final SimulatedTime time;
+  private final SimulatedHost host;
   private final Chance chance;
   private final VolumeJobScheduler scheduler;
 
@@ -44,34 +59,46 @@ final class SimulatedJobExecutor {
   private final Set<String> interrupted = new HashSet<>();
   private final Set<String> serving = new HashSet<>();
 
+  /// The time that a [StandbyMutation] has skipped.
+  private Duration haste = Duration.ZERO;
+
   private boolean dead;
 
-  SimulatedJobExecutor(
-      SimulatedWorker worker, SimulatedCluster cluster, SimulatedTime time, Chance chance) {
+  SimulatedJobExecutor(SimulatedWorker worker, SimulatedCluster cluster, Chance chance) {
     this.worker = worker;
     this.disk = worker.volumes();
     this.cluster = cluster;
-    this.time = time;
+    this.host = worker.host();
     this.chance = chance;
     scheduler = new VolumeJobScheduler(worker.id(), PATIENCE);
   }
 
   void follow(VolumeOrders orders) {
-    scheduler.follow(orders, time.now()).forEach(this::perform);
+    scheduler.follow(orders, now()).forEach(this::perform);
   }
 
   /// Ends all work.
   void die() {
     dead = true;
     serving.clear();
+    running.keySet().forEach(worker.rounds()::ended);
+    worker.rounds().interrupt();
+  }
+
+  boolean serves(String jobId) {
+    return serving.contains(jobId);
+  }
+
+  private Instant now() {
+    return host.steady().plus(haste);
   }
 
   private void tell(String jobId, VolumeJobEvent event) {
-    scheduler.on(jobId, event, time.now()).forEach(this::perform);
+    scheduler.on(jobId, event, now()).forEach(this::perform);
   }
 
   private void after(Duration delay, Runnable action) {
-    time.after(
+    host.after(
         delay,
         () -> {
           if (!dead) {
@@ -101,9 +128,12 @@ final class SimulatedJobExecutor {
           worker.send(AgentMessage.newBuilder().setVolumeReport(report).build());
       case VolumeJobEffect.LogFailure(var id, var cause) ->
           cluster.trace("job %s fails on %s: %s", id, worker.id(), cause.getMessage());
-      case VolumeJobEffect.AnnounceJobs(var ids, _) -> worker.migrator().retain(ids);
-      // The simulated disk keeps its leftovers, so that the check for convergence finds them.
-      case VolumeJobEffect.Sweep() -> {}
+      case VolumeJobEffect.AnnounceJobs(var ids, _) -> {
+        worker.migrator().retain(ids);
+        worker.leases().retain(ids);
+      }
+      // The simulated disk keeps its other leftovers, so that the check for convergence finds them.
+      case VolumeJobEffect.Sweep() -> worker.rounds().sweep(scheduler::isGone);
     }
   }
 
@@ -116,13 +146,19 @@ final class SimulatedJobExecutor {
     var delay = chance.millis(1, 150);
     if (Migrations.is(job) && !aborts && (end != null || step == JobStep.HAND_OVER)) {
       cluster.aimAt(job, step, delay);
+    } else if (!StandbySettings.standbyId(job).isEmpty() && !aborts) {
+      cluster.standbys().faults().aimAt(job, step, end != null, delay);
     }
     after(delay, end == null ? () -> run(step, order) : () -> ended(job.getId(), end));
   }
 
   private void ended(String jobId, StepEnded end) {
-    running.remove(jobId);
+    if (running.remove(jobId) == JobStep.APPLY
+        && cluster.has(StandbyMutation.A_TAKEOVER_DOES_NOT_WAIT_FOR_THE_LEASE)) {
+      haste = haste.plus(StandbySettings.TAKEOVER_WAIT);
+    }
     interrupted.remove(jobId);
+    worker.rounds().ended(jobId);
     tell(jobId, end);
   }
 
@@ -139,12 +175,21 @@ final class SimulatedJobExecutor {
         if (!worker.migrator().take(step, order, result)) {
           return null;
         }
+      } else if (ON_LEASE.contains(step)) {
+        worker.leases().take(step, order);
+      } else if (ON_STANDBY.contains(step)) {
+        if (!worker.rounds().take(step, job)) {
+          return null;
+        }
       } else if (step == JobStep.SERVE) {
         serving.add(job.getId());
         result.setPort(1);
       } else if (step == JobStep.STOP_SERVING) {
         serving.remove(job.getId());
       } else {
+        if (!job.getStandbyId().isEmpty()) {
+          prepareTakeover(step, job);
+        }
         for (var name : job.getVolumesList()) {
           if (step == JobStep.PULL) {
             pull(job, name);
@@ -159,8 +204,19 @@ final class SimulatedJobExecutor {
     return switch (step) {
       case CHECK, SEAL, INSPECT -> new VolumeJobEvent.Inspected(uses(job));
       case RESERVE -> new VolumeJobEvent.Reserved(disk.isComplete(job));
+      case APPLY -> new VolumeJobEvent.Applied(worker.rounds().round(job));
       default -> new VolumeJobEvent.Succeeded(result.build());
     };
+  }
+
+  /// A standby's copy displaces a volume of its name, unless a task uses that volume.
+  private void prepareTakeover(JobStep step, VolumeJob job) throws IOException {
+    var arrives = step == JobStep.RESERVE || (step == JobStep.PLACE && !disk.isComplete(job));
+    if (arrives && !worker.runningWithAny(job.getVolumesList()).isEmpty()) {
+      throw new IOException("a container runs with another volume of that name");
+    } else if (step == JobStep.PLACE) {
+      worker.rounds().take(step, job);
+    }
   }
 
   private List<VolumeUse> uses(VolumeJob job) {
@@ -172,17 +228,14 @@ final class SimulatedJobExecutor {
   private void pull(VolumeJob job, String name) throws IOException {
     var source = cluster.worker(job.getSourceNodeId());
     var copy = source.volumes().volumes.get(name);
-    if (copy == null
-        || !source.site().serving.contains(job.getId())
-        || source.isCutOff()
-        || worker.isCutOff()) {
+    if (copy == null || !source.site().serves(job.getId()) || !cluster.connects(source, worker)) {
       throw new IOException("cannot copy volume " + name);
     }
     if (worker.isDiskFull()) {
       throw new VolumeCopier.PermanentFailure("the disk is full");
     }
     disk.staging(job).put(name, new SimulatedDisk.Copy(copy.data, copy.writes));
-    if (source.runsWith(name, "")) {
+    if (source.runsWith(name, "") && !cluster.hasStandbys()) {
       source.volumes().write(name);
     }
   }

@@ -9,10 +9,14 @@ import dev.skein.manager.service.autoscale.AutoscaleCore;
 import dev.skein.manager.session.dispatch.DispatchEffect;
 import dev.skein.manager.session.dispatch.DispatcherCore;
 import dev.skein.manager.session.dispatch.ProposalOutcome;
+import dev.skein.manager.volume.lease.LeaseVerdicts;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.LeaseVerdict;
+import dev.skein.proto.v1.RenewalRequest;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.IdSource;
 import java.time.Duration;
@@ -22,6 +26,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /// A leader during its term: the cores of the control loop and of the dispatcher, driven as by
 /// their real shells.
@@ -44,6 +49,7 @@ final class SimulatedManager {
   private final ClusterStats measurements = new ClusterStats(this::clock);
   private final AutoscaleCore autoscale = new AutoscaleCore();
   private final Admission admission;
+  private ClusterState known;
   private boolean dead;
   private int inFlight;
   private boolean inDoubt;
@@ -72,6 +78,7 @@ final class SimulatedManager {
     this.onIdle = onIdle;
     this.admission = admission;
     this.term = log.term();
+    this.known = log.state();
     this.control = new ControlCore(planners, log.state());
     this.dispatcher = new DispatcherCore("manager", ids, log.state(), false, clock());
     log.follow(this::committed);
@@ -97,6 +104,23 @@ final class SimulatedManager {
 
   void propose(ChangeSet set, Consumer<ProposalOutcome> outcome) {
     log.propose(term, set, outcome);
+  }
+
+  /// Answers an owner that asks for its lease. Returns null if no quorum confirms the read.
+  @Nullable LeaseVerdict renew(String nodeId, RenewalRequest request, boolean withoutQuorum) {
+    return !dead && (withoutQuorum || leads()) ? LeaseVerdicts.of(known, nodeId, request) : null;
+  }
+
+  /// A leader whose term is over may not know it, and keeps its sessions.
+  private boolean leads() {
+    return !dead && term == log.term();
+  }
+
+  /// Ends the sessions of the nodes that have found another leader.
+  void lose(Predicate<SimulatedWorker> gone) {
+    sessions.values().stream()
+        .filter(session -> gone.test(session.worker))
+        .forEach(SimulatedSession::endFromManager);
   }
 
   // ---- Sessions
@@ -176,7 +200,7 @@ final class SimulatedManager {
   // ---- Autoscaling
 
   private void autoscale() {
-    if (dead) {
+    if (!leads()) {
       return;
     }
     var state = log.state();
@@ -198,6 +222,7 @@ final class SimulatedManager {
     if (dead) {
       return;
     }
+    known = commit.after();
     control.observe(commit);
     perform(dispatcher.changed(commit, clock()));
     schedulePlan();
@@ -212,7 +237,7 @@ final class SimulatedManager {
 
   private void plan() {
     planning = false;
-    if (dead || inFlight > 0) {
+    if (!leads() || inFlight > 0) {
       return;
     }
     var sets = new ArrayList<>(control.plan(clock()));

@@ -22,8 +22,6 @@ import dev.skein.state.Kinds;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /// A user who migrates virtual machines, and the record of their guests.
@@ -40,9 +38,6 @@ final class SimulatedVms {
                   .setCpuModel("Westmere")
                   .setMachineType("pc-q35-7.2"))
           .build();
-
-  /// The cases that have occurred.
-  final Set<String> reached = new TreeSet<>();
 
   private final SimulatedCluster cluster;
   private final Chance chance;
@@ -141,7 +136,7 @@ final class SimulatedVms {
   }
 
   void reach(String what) {
-    reached.add(what);
+    cluster.reach(what);
   }
 
   /// A guest belongs to its task's node.

@@ -1,6 +1,7 @@
 package dev.skein.system.sim;
 
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -14,8 +15,10 @@ import dev.skein.worker.agent.AgentEvent;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.WorkerTask;
+import dev.skein.worker.volume.lease.OwnerLease;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -24,6 +27,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// A node: a real agent core, with a disk that survives its agent, processes that survive the agent
@@ -50,6 +54,10 @@ final class SimulatedWorker {
   private final TreeMap<String, SimulatedProcess> processes = new TreeMap<>();
   private final SimulatedDisk volumes;
   private final SimulatedMigrator migrator;
+  private final SimulatedHost host;
+  private final SimulatedWriters writers;
+  private final SimulatedRounds rounds;
+  private final SimulatedLeases leases;
   private final Map<String, List<String>> volumesOfTasks = new HashMap<>();
   private List<MeshService> meshOnDisk = List.of();
   // For the checks only: tasks whose process was ever healthy.
@@ -70,6 +78,7 @@ final class SimulatedWorker {
   private boolean left;
   private boolean powered = true;
   private boolean awaited;
+  private Instant inActionSince = Instant.MIN;
 
   /// @param address the node's IP address
   SimulatedWorker(
@@ -85,7 +94,11 @@ final class SimulatedWorker {
     this.cluster = cluster;
     this.time = time;
     this.chance = chance;
-    this.volumes = new SimulatedDisk(id);
+    this.volumes = new SimulatedDisk(id, time);
+    this.host = new SimulatedHost(time);
+    this.writers = new SimulatedWriters(this, cluster, chance);
+    this.rounds = new SimulatedRounds(this, cluster, chance);
+    this.leases = new SimulatedLeases(this, cluster, chance);
     this.migrator = new SimulatedMigrator(this, cluster, time, chance);
   }
 
@@ -97,12 +110,13 @@ final class SimulatedWorker {
     return agent != null;
   }
 
+  /// Whether the managers can't reach the node.
   boolean isCutOff() {
-    return cutOff;
+    return cutOff || host.isPaused();
   }
 
   boolean hostAnswers() {
-    return powered && !cutOff;
+    return powered && !isCutOff();
   }
 
   /// Whether a leader has confirmed the daemon's restart, and nothing else has happened to the
@@ -128,6 +142,32 @@ final class SimulatedWorker {
     return migrator;
   }
 
+  SimulatedHost host() {
+    return host;
+  }
+
+  SimulatedWriters writers() {
+    return writers;
+  }
+
+  SimulatedRounds rounds() {
+    return rounds;
+  }
+
+  SimulatedLeases leases() {
+    return leases;
+  }
+
+  /// Whether the daemon has been dead or paused at some later time.
+  boolean wasOutOfActionAfter(Instant since) {
+    return agent == null || host.isPaused() || inActionSince.isAfter(since);
+  }
+
+  /// The manager of the node's session, or else the leader.
+  @Nullable SimulatedManager knownLeader() {
+    return session == null ? cluster.leader() : session.manager;
+  }
+
   boolean isConnected() {
     return heartbeat != null;
   }
@@ -149,9 +189,21 @@ final class SimulatedWorker {
 
   /// Returns the ids of the tasks whose running processes have the volume.
   List<String> runningWith(String volume) {
+    return running().stream().filter(task -> volumesOf(task).contains(volume)).toList();
+  }
+
+  Set<String> runningWithAny(List<String> names) {
     return running().stream()
-        .filter(task -> volumesOfTasks.getOrDefault(task, List.of()).contains(volume))
-        .toList();
+        .filter(task -> !Collections.disjoint(volumesOf(task), names))
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  List<String> volumesOf(String task) {
+    return volumesOfTasks.getOrDefault(task, List.of());
+  }
+
+  boolean isRunning(String task) {
+    return has(task) && processes.get(task).isRunning();
   }
 
   /// Ids of the tasks with a running process here.
@@ -177,15 +229,24 @@ final class SimulatedWorker {
   void start() {
     if (agent != null || left) {
       return;
+    } else if (host.isPaused()) {
+      host.after(Duration.ZERO, this::start);
+      return;
+    }
+    if (cluster.hasStandbys() && (!powered || site == null)) {
+      // The clock is up to a thousandth fast or slow.
+      host.boot(chance.between(9_990, 10_010) / 10_000.0);
     }
     var starting = new AgentCore(meshOnDisk);
     agent = starting;
+    inActionSince = time.now();
     powered = true;
-    site = new SimulatedJobExecutor(this, cluster, time, chance);
+    site = new SimulatedJobExecutor(this, cluster, chance);
     agentLife++;
     heartbeat = null;
     alarm = Instant.MAX;
     migrator.recover();
+    leases.recover();
     var started = new TreeMap<String, TaskEvent.Started>();
     processes.forEach((task, process) -> started.put(task, process.started()));
     perform(starting.recover(List.copyOf(disk.values()), started, time.now()));
@@ -225,6 +286,7 @@ final class SimulatedWorker {
       site.die();
     }
     migrator.die();
+    leases.die();
     agentLife++;
     dropSession();
   }
@@ -237,6 +299,8 @@ final class SimulatedWorker {
     awaited = false;
     migrator.powerOff();
     volumes.powerOff();
+    rounds.powerOff();
+    leases.powerOff();
   }
 
   /// Makes the node leave for good, and wipes its machine.
@@ -253,6 +317,13 @@ final class SimulatedWorker {
   void cutOff(boolean cut) {
     cutOff = cut;
     awaited &= !cut;
+  }
+
+  /// Suspends the whole host, or lets it go on.
+  void pause(boolean pause) {
+    inActionSince = host.isPaused() ? time.now() : inActionSince;
+    host.pause(pause);
+    awaited &= !pause;
   }
 
   /// The agent lives but gets no processor time, as on a machine that swaps.
@@ -300,7 +371,7 @@ final class SimulatedWorker {
     if (agent == null) {
       return;
     }
-    if (manager == null || cutOff || stalled) {
+    if (manager == null || isCutOff() || stalled) {
       connectAfter(chance.millis(100, 1_000));
       return;
     }
@@ -401,7 +472,7 @@ final class SimulatedWorker {
   /// Does nothing if the agent dies before.
   private void later(Duration delay, Runnable action) {
     var life = agentLife;
-    time.after(
+    host.after(
         delay,
         () -> {
           if (life == agentLife) {
@@ -479,6 +550,10 @@ final class SimulatedWorker {
       case PREPARE -> pull(taskId, slowRegistry ? chance.between(1, 20) : 0);
       case START -> {
         var names = VolumeLocator.volumesOf(task.spec());
+        if (host.isPaused() || !leases.mayStart(names)) {
+          awaitLease(task, time.now().plus(StandbySettings.LEASE));
+          return;
+        }
         if (names.stream().anyMatch(volumes::refuses)) {
           tell(taskId, new TaskEvent.StartFailed("a job has its volume"), chance.millis(1, 100));
           return;
@@ -490,6 +565,9 @@ final class SimulatedWorker {
         admit(taskId, process, names);
         if (isVm) {
           migrator.boot(taskId, process, names);
+        } else if (cluster.hasStandbys()) {
+          leases.publish();
+          writers.start(taskId, names);
         }
         tell(taskId, started, chance.millis(1, 100));
         var arguments = task.spec().getContainerSpec().getArgsList();
@@ -501,7 +579,7 @@ final class SimulatedWorker {
       }
       case TAKE_OVER -> later(chance.millis(1, 100), () -> takeOver(task));
       case PROBE -> {
-        if (migrator.isSlowed(taskId)) {
+        if (migrator.isSlowed(taskId) || (isRunning(taskId) && leases.isFenced(taskId))) {
           later(chance.millis(100, 500), () -> run(task, what));
           return;
         }
@@ -522,6 +600,20 @@ final class SimulatedWorker {
         tell(taskId, new TaskEvent.Removed(), chance.millis(1, 20));
       }
     }
+  }
+
+  private void awaitLease(WorkerTask task, Instant end) {
+    later(
+        OwnerLease.TICK,
+        () -> {
+          if (leases.mayStart(VolumeLocator.volumesOf(task.spec()))) {
+            run(task, TaskEffect.START);
+          } else if (time.now().isBefore(end)) {
+            awaitLease(task, end);
+          } else {
+            on(new AgentEvent.OfTask(task.id(), new TaskEvent.StartFailed("it has no lease")));
+          }
+        });
   }
 
   void admit(String task, SimulatedProcess process, List<String> names) {

@@ -32,7 +32,7 @@ final class Trace {
       case Service service -> service(service, what);
       case Node node -> node(node, what);
       case VolumeJob job ->
-          "job %s %s %s from '%s' to '%s' %s %s %s"
+          "job %s %s %s from '%s' to '%s' %s %s %s%s"
               .formatted(
                   brief(job.getId()),
                   job.getType(),
@@ -41,7 +41,8 @@ final class Trace {
                   job.getTargetNodeId(),
                   job.getPhase(),
                   what,
-                  job.getMessage());
+                  job.getMessage(),
+                  job.hasRound() ? " round " + job.getRound().getNumber() : "");
       default -> change.kind() + " " + what;
     };
   }

@@ -94,7 +94,7 @@ public final class VolumeJobScheduler {
   }
 
   /// Returns whether it is certain that the job has no order and does not work.
-  boolean isGone(String jobId) {
+  public boolean isGone(String jobId) {
     return index >= 0 && !closed && !isOrdered(jobId);
   }
 

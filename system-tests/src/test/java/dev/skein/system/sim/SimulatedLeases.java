@@ -1,0 +1,299 @@
+package dev.skein.system.sim;
+
+import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_WAIT;
+
+import dev.skein.proto.v1.AgentMessage;
+import dev.skein.proto.v1.LeaseVerdict;
+import dev.skein.proto.v1.RenewalRequest;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.worker.volume.job.JobStep;
+import dev.skein.worker.volume.lease.OwnerLease;
+import dev.skein.worker.volume.lease.StandbyPromise;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/// Runs a node's real [OwnerLease]s and [StandbyPromise]s, and carries their messages. Stands in
+/// for `LeaseHolder`, `LeaseGrantor` and the watchdog.
+final class SimulatedLeases {
+  /// How long after a deadline the watchdog has frozen a task.
+  private static final long WATCHDOG_MILLIS = 500;
+
+  private final SimulatedWorker worker;
+  private final SimulatedCluster cluster;
+  private final Chance chance;
+
+  // On the disk, by the ids of the standbys.
+  private final Map<String, VolumeJob> held = new TreeMap<>();
+  private final Map<String, StandbyPromise> promises = new TreeMap<>();
+
+  /// The daemon's, by the ids of the standbys.
+  private final Map<String, OwnerLease> leases = new TreeMap<>();
+
+  /// The watchdog's, by task.
+  private final Map<String, Long> deadlines = new HashMap<>();
+
+  private final Set<String> fenced = new TreeSet<>();
+
+  SimulatedLeases(SimulatedWorker worker, SimulatedCluster cluster, Chance chance) {
+    this.worker = worker;
+    this.cluster = cluster;
+    this.chance = chance;
+  }
+
+  void take(JobStep step, VolumeOrder order) {
+    var job = order.getJob();
+    switch (step) {
+      case LEASE -> {
+        if (held.putIfAbsent(job.getId(), job) == null) {
+          begin(job, OwnerLease.first(job, now()));
+        }
+      }
+      case PROMISE -> change(job.getId(), promise -> promise.promised(order));
+      case REFUSE -> {
+        if (!cluster.has(StandbyMutation.A_STANDBY_GOES_ON_PROMISING)) {
+          change(job.getStandbyId(), StandbyPromise::refused);
+        }
+      }
+      case RESUME -> change(job.getStandbyId(), StandbyPromise::resumed);
+      case FORGET -> promises.remove(job.getId());
+      case DEPOSE -> {
+        heldWith(job.getVolumesList()).forEach(id -> perform(id, leases.get(id).depose()));
+        kill(job);
+      }
+      default -> throw new IllegalStateException(step + " is no step on a lease");
+    }
+  }
+
+  private void change(String standbyId, UnaryOperator<StandbyPromise> change) {
+    var next = change.apply(promise(standbyId));
+    promises.compute(standbyId, (_, _) -> next.equals(StandbyPromise.NONE) ? null : next);
+  }
+
+  void retain(Set<String> orderedIds) {
+    promises.keySet().retainAll(orderedIds);
+  }
+
+  StandbyPromise promise(String standbyId) {
+    return promises.getOrDefault(standbyId, StandbyPromise.NONE);
+  }
+
+  // ---- The owner's daemon
+
+  void recover() {
+    held.values().forEach(standby -> begin(standby, 0));
+  }
+
+  void die() {
+    leases.clear();
+    if (cluster.has(StandbyMutation.THE_WATCHDOG_DIES_WITH_ITS_DAEMON)) {
+      deadlines.clear();
+    }
+  }
+
+  void powerOff() {
+    deadlines.clear();
+    fenced.clear();
+  }
+
+  private long now() {
+    return worker.host().uptimeMillis();
+  }
+
+  private void begin(VolumeJob standby, long deadline) {
+    var lease = new OwnerLease(deadline);
+    leases.put(standby.getId(), lease);
+    publish();
+    tick(standby.getId(), lease);
+  }
+
+  private void tick(String id, OwnerLease lease) {
+    if (leases.get(id) == lease) {
+      cluster.standbys().invariant().observe(held.get(id));
+      perform(id, lease.tick(now()));
+      worker.host().after(OwnerLease.TICK, () -> tick(id, lease));
+    }
+  }
+
+  private void perform(String id, List<OwnerLease.Effect> effects) {
+    var standby = held.get(id);
+    var lease = leases.get(id);
+    for (var effect : effects) {
+      switch (effect) {
+        case OwnerLease.AskStandby(var sentAt) ->
+            askStandby(
+                standby,
+                verdict -> {
+                  if (leases.get(id) == lease) {
+                    perform(id, lease.standbyAnswered(sentAt, verdict, now()));
+                  }
+                });
+        case OwnerLease.AskLeader(var sentAt) ->
+            askLeader(
+                standby,
+                verdict -> {
+                  if (leases.get(id) == lease) {
+                    cluster.reach("the leader answers " + verdict);
+                    perform(id, lease.leaderAnswered(sentAt, verdict));
+                  }
+                });
+        case OwnerLease.Extend _ -> publish();
+        case OwnerLease.Kill() -> kill(standby);
+        case OwnerLease.Release() -> {
+          cluster.trace("%s is released from the lease of %.6s", worker.id(), id);
+          held.remove(id);
+          leases.remove(id);
+          publish();
+        }
+      }
+    }
+  }
+
+  private void kill(VolumeJob job) {
+    for (var task : worker.runningWithAny(job.getVolumesList())) {
+      cluster.reach("a deposed owner kills a task");
+      worker.failProcess(task, 137);
+    }
+  }
+
+  private List<String> heldWith(List<String> volumes) {
+    return held.values().stream()
+        .filter(standby -> !Collections.disjoint(standby.getVolumesList(), volumes))
+        .map(VolumeJob::getId)
+        .toList();
+  }
+
+  private long deadline(List<String> volumes) {
+    return heldWith(volumes).stream()
+        .mapToLong(id -> leases.get(id).deadline())
+        .min()
+        .orElse(Long.MAX_VALUE);
+  }
+
+  boolean mayStart(List<String> volumes) {
+    return now() < deadline(volumes);
+  }
+
+  /// Gives the watchdog the tasks' deadlines, and thaws the tasks that may run.
+  void publish() {
+    if (!leases.keySet().containsAll(held.keySet())) {
+      // The daemon has yet to read all its records.
+      return;
+    }
+    for (var task : worker.running()) {
+      var deadline = deadline(worker.volumesOf(task));
+      if (deadline == Long.MAX_VALUE) {
+        deadlines.remove(task);
+      } else {
+        deadlines.merge(task, deadline, Math::max);
+      }
+      if (now() < deadline && fenced.remove(task)) {
+        cluster.trace("%s thaws task %.6s", worker.id(), task);
+        cluster.reach("a fenced task is thawed");
+        heldWith(worker.volumesOf(task)).forEach(this::reportFreeze);
+      }
+    }
+  }
+
+  private void reportFreeze(String standbyId) {
+    var message = AgentMessage.newBuilder();
+    message
+        .getVolumeReportBuilder()
+        .setJobId(standbyId)
+        .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
+        .setError("the tasks were frozen");
+    worker.send(message.build());
+  }
+
+  // ---- The watchdog
+
+  /// After a pause, the kernel's gate keeps a task from serving until the watchdog has frozen it.
+  boolean isFenced(String task) {
+    if (now() - WATCHDOG_MILLIS >= deadlines.getOrDefault(task, Long.MAX_VALUE)
+        && fenced.add(task)) {
+      cluster.trace("%s fences task %.6s", worker.id(), task);
+      cluster.reach(worker.isUp() ? "a task is fenced" : "a task is fenced without its daemon");
+      var standbys = heldWith(worker.volumesOf(task)).stream().map(held::get).toList();
+      cluster.standbys().invariant().fenced(task, worker, standbys);
+    }
+    return fenced.contains(task);
+  }
+
+  // ---- Messages
+
+  private void askStandby(VolumeJob standby, Consumer<LeaseVerdict> answer) {
+    var other = cluster.worker(standby.getTargetNodeId());
+    if (!other.isUp()
+        || !other.leases().promise(standby.getId()).record().hasOwner()
+        || cluster.has(StandbyMutation.ONLY_THE_LEADER_RENEWS)) {
+      worker.host().after(Duration.ZERO, () -> answer.accept(LEASE_VERDICT_WAIT));
+    } else if (cluster.connects(worker, other)) {
+      carry(
+          other,
+          () -> {
+            var verdict = other.leases().promise(standby.getId()).verdict();
+            if (other.isUp() && cluster.connects(worker, other)) {
+              if (cluster.leader() == null) {
+                cluster.reach("the standby's node answers without a leader");
+              }
+              carry(worker, () -> answer.accept(verdict));
+            }
+          });
+    }
+  }
+
+  private void askLeader(VolumeJob standby, Consumer<LeaseVerdict> answer) {
+    var leader = worker.knownLeader();
+    var request =
+        RenewalRequest.newBuilder()
+            .setStandbyId(standby.getId())
+            .addAllVolumes(standby.getVolumesList());
+    if (leader != null && !worker.isCutOff()) {
+      carry(
+          worker,
+          () -> {
+            var verdict = leader.renew(worker.id(), request.build(), readsStaleState());
+            if (verdict != null) {
+              carry(worker, () -> answer.accept(verdict));
+            }
+          });
+    }
+  }
+
+  private boolean readsStaleState() {
+    return cluster.has(StandbyMutation.AN_OLD_LEADER_GRANTS_WITHOUT_A_QUORUM);
+  }
+
+  /// A bad network loses some messages, and delays others for longer than a lease lasts.
+  private void carry(SimulatedWorker to, Runnable arrival) {
+    if (!cluster.standbys().faults().isLossy(worker)) {
+      to.host().after(chance.millis(1, 40), arrival);
+    } else if (!chance.in(3)) {
+      to.host().after(chance.millis(1, chance.in(2) ? 2_000 : 20_000), arrival);
+    }
+  }
+
+  /// Null if no task is fenced, and the node has records only of the standbys with these ids.
+  @Nullable String leftover(Set<String> standbys) {
+    if (worker.running().stream().anyMatch(this::isFenced)) {
+      return "a fenced task";
+    } else if (!standbys.containsAll(held.keySet())) {
+      return "the lease of a standby that has ended";
+    } else if (!standbys.containsAll(promises.keySet())) {
+      return "a promise for a standby that has ended";
+    }
+    return promises.values().stream().anyMatch(promise -> promise.record().getRefused())
+        ? "a refusal"
+        : null;
+  }
+}

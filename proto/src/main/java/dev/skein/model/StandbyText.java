@@ -23,14 +23,21 @@ public final class StandbyText {
   public static String loss(VolumeJob failover, String owner) {
     var instant = Times.instant(failover.getRound().getInstant());
     var lost = age(failover, Times.instant(failover.getLostAt()));
-    return ("the writes after %s: %s until %s counted as down, and more if it was only cut off"
-            + " and ran until its lease ended")
-        .formatted(instant.truncatedTo(ChronoUnit.SECONDS), time(lost.plusMillis(999)), owner);
+    return ("%s of writes, from %s until %s counted as down. If that node was only cut off, its"
+            + " writes until the end of its %s lease are lost too")
+        .formatted(
+            time(lost.plusMillis(999)),
+            instant.truncatedTo(ChronoUnit.SECONDS),
+            owner,
+            time(StandbySettings.LEASE));
   }
 
-  /// Says in a sentence how to get those writes.
+  /// Says in a sentence how to get those writes. It names the old copy by its id, because the next
+  /// standby may leave a later old copy on the same node.
   public static String rescue(VolumeJob failover, String owner) {
-    return "When %1$s is back, \"skein cp --old --node %1$s volume:%2$s:/. DIR\" rescues them from its old copy."
-        .formatted(owner, failover.getVolumes(0));
+    var volume = failover.getVolumes(0);
+    var id = OldCopies.id(String.join("/", OldCopies.RETIRED, failover.getId(), volume));
+    return "When %s is back, \"skein cp --old volume:%s:/. DIR\" rescues them from its old copy of %s."
+        .formatted(owner, id, volume);
   }
 }

@@ -105,7 +105,8 @@ class VolumeCommandsTest {
             .on("POST /skein/v1/volumes/data/failover", job.formatted("copying"))) {
       var dry = skein.run(words("volume failover data --dry-run"));
       assertThat(dry.out()).isEqualTo("The standby of data on w2 is 50s old.\n");
-      assertThat(dry.err()).contains("after 2026-03-01T11:59:10Z", "12s until w1 counted as down");
+      assertThat(dry.err())
+          .contains("12s of writes, from 2026-03-01T11:59:10Z until w1 counted as down");
       assertThat(skein.requestLines()).filteredOn(line -> line.startsWith("POST")).hasSize(1);
 
       var result = skein.run(words("volume failover data"));
@@ -116,7 +117,7 @@ class VolumeCommandsTest {
               "is 50s old",
               "data: taking over",
               "Failed over data from w1 to w2.",
-              "skein cp --old --node w1 volume:data:/. DIR");
+              "skein cp --old volume:acc587b4205f:/. DIR");
       assertThat(skein.run(words("volume failover -d data")).out()).isEqualTo("j1\n");
     }
   }

@@ -27,6 +27,7 @@ import dev.skein.proto.v1.CreatedService;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.MuteRequest;
@@ -229,6 +230,10 @@ final class AuditEntry {
         detail("From", move.getFrom());
         detail("To", move.getTo());
         detail("DryRun", move.getDryRun() ? "true" : "");
+      }
+      case FailoverVolumeRequest failover -> {
+        detail("From", failover.getFrom());
+        detail("DryRun", failover.getDryRun() ? "true" : "");
       }
       case RestoreVolumeRequest restore -> {
         target(restore.getName());

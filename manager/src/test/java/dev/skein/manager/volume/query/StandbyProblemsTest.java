@@ -181,7 +181,8 @@ class StandbyProblemsTest {
         .satisfies(problem -> assertThat(problem.getCausedBy()).isEmpty())
         .extracting(Problem::getText)
         .asString()
-        .contains("from node a to node b", "12s until a", "skein cp --old --node a volume:data:/.");
+        .contains(
+            "from node a to node b", "12s of writes", "skein cp --old volume:9b36e0ac5974:/.");
     world.elapse(ofMinutes(1));
     assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
   }

@@ -3,11 +3,10 @@ package dev.skein.worker.volume.store;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.model.Mounts;
-import dev.skein.model.Sha256;
+import dev.skein.model.OldCopies;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.RetiredVolume;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,10 +21,9 @@ import org.jspecify.annotations.Nullable;
 /// The file `JOB/.kept` says that a job's copies are complete, and since and until when they stay.
 /// Thread-safe; calls block.
 public final class InactiveCopies {
-  static final String RETIRED = ".retired";
+  static final String RETIRED = OldCopies.RETIRED;
   static final String KEPT = ".kept";
   private static final String DELETED = ".deleted-";
-  private static final int ID_LENGTH = 12;
 
   private final Path root;
   private final DurableChanges disk;
@@ -59,8 +57,7 @@ public final class InactiveCopies {
   }
 
   private String id(Path copy) {
-    var place = root.relativize(copy).toString().getBytes(StandardCharsets.UTF_8);
-    return Sha256.hex(place).substring(0, ID_LENGTH);
+    return OldCopies.id(root.relativize(copy).toString());
   }
 
   private static List<String> names(Path directory) throws IOException {

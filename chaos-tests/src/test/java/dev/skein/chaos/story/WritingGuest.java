@@ -31,8 +31,8 @@ import java.util.stream.Stream;
 /// A service whose one machine appends numbered lines to its kept disk. After each fsync it
 /// acknowledges the number over an open connection, and prints it on its serial port.
 ///
-/// Each QEMU has its own log of that port. If two continue the same state, at once or one after
-/// the other, both logs get the same number.
+/// Each QEMU has its own log of that port. If two continue the same state, at once or one after the
+/// other, both logs get the same number.
 final class WritingGuest implements AutoCloseable {
   /// That of the service and its volume.
   static final String NAME = "ledger";
@@ -196,9 +196,13 @@ final class WritingGuest implements AutoCloseable {
 
   /// Replaces the connection, which ends with the daemon of the node that it goes through.
   void reconnect() throws IOException {
+    stopWriting();
+    beginWriting();
+  }
+
+  void stopWriting() throws IOException {
     awaitBootId();
     run("killall append; while pidof append; do sleep 0.1; done");
-    beginWriting();
   }
 
   /// Requires that the guest goes on without a new boot, and with all its lines.

@@ -10,7 +10,9 @@ import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.AbandonedRoundException;
 import dev.skein.worker.volume.job.VolumeCopier;
+import dev.skein.worker.volume.standby.RoundSender;
 import dev.skein.worker.volume.standby.StandbyCopy;
+import dev.skein.worker.volume.store.StandbyDirectories;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -43,8 +45,13 @@ public final class RoundCopier implements VolumeCopier {
   @Override
   public long pull(VolumeOrder order, Path directory, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
+    var request = VolumeRequest.newBuilder().setJobId(order.getJob().getId()).setRound(true);
+    var copies = new StandbyCopy(directory).volumes();
+    for (var name : order.getJob().getVolumesList()) {
+      request.addCreatedMillis(StandbyDirectories.createdMillis(copies.resolve(name)));
+    }
     var link = new CompletableFuture<TransferStream>();
-    Thread.startVirtualThread(() -> connect(order, link));
+    Thread.startVirtualThread(() -> connect(order, request.build(), link));
     try (var reader = Executors.newSingleThreadExecutor()) {
       try {
         var opened = link.get();
@@ -59,8 +66,8 @@ public final class RoundCopier implements VolumeCopier {
     }
   }
 
-  private void connect(VolumeOrder order, CompletableFuture<TransferStream> link) {
-    var request = VolumeRequest.newBuilder().setJobId(order.getJob().getId()).setRound(true);
+  private void connect(
+      VolumeOrder order, VolumeRequest request, CompletableFuture<TransferStream> link) {
     var source =
         Peer.newBuilder()
             .setNodeId(order.getJob().getSourceNodeId())
@@ -68,7 +75,7 @@ public final class RoundCopier implements VolumeCopier {
             .setAddr(order.getSourceAddr())
             .setPort(order.getSourcePort());
     try {
-      var opened = transfers.link(source.build(), request.build());
+      var opened = transfers.link(source.build(), request);
       if (!link.complete(opened)) {
         opened.close();
       }
@@ -98,10 +105,10 @@ public final class RoundCopier implements VolumeCopier {
   private static IOException failure(VolumeOrder order, Throwable cause) {
     var why = Objects.requireNonNullElse(cause.getMessage(), "the connection has ended");
     var text = "no round from node %s: %s".formatted(order.getSourceName(), why);
-    if (why.contains(RoundServer.ABANDONED)) {
+    if (why.contains(RoundServer.ABANDONED) || why.contains(RoundSender.NO_ROOM)) {
       return new AbandonedRoundException(text);
     }
-    return why.contains("No space left")
+    return why.startsWith(StandbyCopy.DISK_LACKS)
         ? new PermanentFailure(text)
         : new IOException(text, cause);
   }

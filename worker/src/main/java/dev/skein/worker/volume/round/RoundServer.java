@@ -10,6 +10,7 @@ import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.VolumeCopier;
 import dev.skein.worker.volume.standby.RoundSender;
+import dev.skein.worker.volume.store.StandbyDirectories;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.io.InputStream;
@@ -94,7 +95,7 @@ final class RoundServer {
     try {
       var turn = begin(nodeId, request.getJobId(), link);
       try {
-        send(turn, in, link.output(turn.job.getBytesPerSecond()));
+        send(turn, request, in, link.output(turn.job.getBytesPerSecond()));
       } finally {
         end(turn);
       }
@@ -133,17 +134,31 @@ final class RoundServer {
     notifyAll();
   }
 
-  private void send(Turn turn, InputStream in, OutputStream out)
+  private void send(Turn turn, VolumeRequest request, InputStream in, OutputStream out)
       throws IOException, InterruptedException {
     var job = turn.job;
-    staging.check(job);
+    check(job, request);
     if (isAtRest(job)) {
       turn.sender.serveSealed(in, out);
     } else {
       turn.sender.serve(in, out, work -> freeze(job, work));
     }
     // Another job may have begun to replace the volumes.
+    check(job, request);
+  }
+
+  /// After the loss of a disk, a round must not replace the only copy with a new, empty volume.
+  private void check(VolumeJob job, VolumeRequest request) throws IOException {
     staging.check(job);
+    for (var i = 0; i < Math.min(job.getVolumesCount(), request.getCreatedMillisCount()); i++) {
+      var volume = staging.store().directory().resolve(job.getVolumes(i));
+      var known = request.getCreatedMillis(i);
+      if (known != 0 && known != StandbyDirectories.createdMillis(volume)) {
+        throw new IOException(
+            "volume %s was created anew, and the standby keeps its former data: \"skein service update --standby=false\" makes an old copy of that, and --standby then begins another standby"
+                .formatted(job.getVolumes(i)));
+      }
+    }
   }
 
   private boolean isAtRest(VolumeJob job) throws IOException {

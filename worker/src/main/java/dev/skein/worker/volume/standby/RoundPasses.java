@@ -208,7 +208,7 @@ final class RoundPasses {
 
   void requireRoom() throws IOException {
     if (!DiskSpace.keepsReserve(disk, 0)) {
-      throw new IOException("the owner's disk has no room for the changes of a round");
+      throw new IOException(RoundSender.NO_ROOM);
     }
   }
 }

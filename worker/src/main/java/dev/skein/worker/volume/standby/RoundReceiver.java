@@ -173,7 +173,7 @@ final class RoundReceiver {
       pageLog.end();
       treeLog.end();
       if (DiskSpace.of(files.directory()).inodes().free() < newDirectories) {
-        throw giveUp("the standby's disk has too few inodes for the round");
+        throw giveUp(StandbyCopy.DISK_LACKS + "too few inodes for the round");
       }
       return record.getEnd();
     }
@@ -274,7 +274,7 @@ final class RoundReceiver {
 
   private void requireRoom(long bytes) throws IOException {
     if (!DiskSpace.keepsReserve(disk, bytes)) {
-      throw giveUp("the standby's disk has no room for the round");
+      throw giveUp(StandbyCopy.DISK_LACKS + "no room for the round");
     }
   }
 }

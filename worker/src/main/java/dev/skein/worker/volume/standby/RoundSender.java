@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
 /// The owner's side of a standby's rounds. All state is in the spool, which serves one round at a
 /// time. Calls block, and belong on a platform thread.
 public final class RoundSender {
+  /// Why a round fails that needs the spool. [#serveSealed] needs none.
+  public static final String NO_ROOM = "the owner's disk has no room for the changes of a round";
+
   private static final int REPEATS_MAX = 5;
 
   /// A longer live pass is repeated, because much may have changed meanwhile.

@@ -1,9 +1,13 @@
 package dev.skein.worker.volume.store;
 
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.model.Mounts;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeJob;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Predicate;
@@ -41,6 +45,19 @@ public final class StandbyDirectories {
     Mounts.checkName(standbyId);
     store.requireDisk("standby " + standbyId + " can't go on");
     return store.directory().resolve(area).resolve(standbyId);
+  }
+
+  /// Returns when the volume or copy in this directory was created, or 0 if that is unknown.
+  public static long createdMillis(Path volume) {
+    var file = volume.resolve("volume");
+    try {
+      return Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
+          ? Times.instant(Volume.parseFrom(ChecksummedFile.read(file)).getCreatedAt())
+              .toEpochMilli()
+          : 0;
+    } catch (IOException _) {
+      return 0;
+    }
   }
 
   /// Throws if the node has a volume that the job's copy would have to displace.

@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 /// every future it returns is complete. For the simulator and for tests.
 public final class InMemoryStore implements ClusterStore {
   private final CommitFeed feed;
+  private volatile boolean replaced;
 
   public InMemoryStore() {
     this(ClusterState.empty());
@@ -64,7 +65,14 @@ public final class InMemoryStore implements ClusterStore {
 
   @Override
   public CompletableFuture<ClusterState> read() {
-    return CompletableFuture.completedFuture(state());
+    return replaced
+        ? CompletableFuture.failedFuture(new StoreException.NotLeaderException(null))
+        : CompletableFuture.completedFuture(state());
+  }
+
+  /// Lets reads fail from now on, as on a leader that another one has replaced.
+  public void replaceLeader() {
+    replaced = true;
   }
 
   @Override

@@ -188,9 +188,20 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
     out.disableAutoRequest();
     out.setOnReadyHandler(() -> current.writable(stream));
     out.setOnCancelHandler(() -> current.closed(stream, false));
-    // Each handled message requests one more, so at most this many are in flight.
-    out.request(DispatchLoop.INBOUND_MAX);
+    var _ =
+        store.read().whenComplete((_, failure) -> current.execute(() -> admit(stream, failure)));
     return new Inbound(current, stream);
+  }
+
+  /// Reads a hello only after a quorum has confirmed this leader. An old leader would send outdated
+  /// orders, and a daemon that has just started can't tell them from new ones.
+  private void admit(AgentStream stream, @Nullable Throwable unconfirmed) {
+    if (unconfirmed == null) {
+      // Each handled message requests one more, so at most this many are in flight.
+      stream.request(DispatchLoop.INBOUND_MAX);
+    } else {
+      stream.fail(notLeading(), trailers());
+    }
   }
 
   /// Receives one agent's messages.

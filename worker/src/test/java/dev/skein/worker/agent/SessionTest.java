@@ -251,6 +251,18 @@ final class SessionTest {
   }
 
   @Test
+  void aLeaderThatHasNotNoticedItsEndTellsANewSessionNothing() throws Exception {
+    lab.node("w1", dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);
+    lab.store.replaceLeader();
+
+    var session = open("w1", HELLO);
+
+    assertThat(session.ended.get(60, TimeUnit.SECONDS).getCode())
+        .isEqualTo(Status.Code.UNAVAILABLE);
+    assertThat(session.messages).isEmpty();
+  }
+
+  @Test
   void theSessionOfARemovedNodeIsRefused() throws Exception {
     var worker = lab.worker("w1", "m1");
     lab.await("it is connected", worker.agent::isConnected);

@@ -58,7 +58,7 @@ public final class AgentStream {
   }
 
   /// Requests `count` more messages from the agent.
-  void request(int count) {
+  public void request(int count) {
     if (!ended) {
       out.request(count);
     }

@@ -44,7 +44,7 @@ public final class InMemoryStore implements ClusterStore {
   ///
   /// @throws StoreException when the set conflicts or exceeds a limit
   /// @throws IllegalStateException when the set exceeds the cluster's feature level; check
-  ///     [FeatureLevels] before proposing
+  ///   [FeatureLevels] before proposing
   public ClusterState commit(ChangeSet set) {
     ChangeSets.requireWithinLimits(set);
     var level = FeatureLevels.level(state().cluster());

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SimulatedClusterTest {
   /// `./system-tests/simulate` runs more.
@@ -66,6 +67,32 @@ class SimulatedClusterTest {
           "finishing: the task is being stopped",
           "switching: node N was lost just after the switch");
 
+  private static final List<String> STANDBY_CASES =
+      List.of(
+          "a failover for a user",
+          "a failover for the leader",
+          "a failover ends in copying: cancelled",
+          "a failover ends in copying: node N is back, and its data is newer than the standby",
+          "a failover ends in switching: node N was lost just after the switch",
+          "a move to a standby for a user",
+          "a move to a standby ends in copying: node N was lost",
+          "a move to a standby ends in finishing: node N is down",
+          "a standby ends: ended by the move",
+          "a standby ends: ended by the restore",
+          "a standby ends: its node was removed",
+          "a standby ends: no replica on node N asks for it any more",
+          "a standby ends: node N has the standby now",
+          "a crash between a commit and its last write",
+          "a task is fenced",
+          "a task is fenced without its daemon",
+          "a fenced task is thawed",
+          "a deposed owner kills a task",
+          "the standby's node answers without a leader",
+          "the leader answers LEASE_VERDICT_GRANTED",
+          "the leader answers LEASE_VERDICT_WAIT",
+          "the leader answers LEASE_VERDICT_DEPOSED",
+          "the leader answers LEASE_VERDICT_RELEASED");
+
   @Test
   void allInvariantsHoldWhateverHappensAndEveryClusterComesToRest() throws Exception {
     var reached = new ConcurrentSkipListSet<String>();
@@ -74,11 +101,16 @@ class SimulatedClusterTest {
     if (FIRST_SEED <= SimulatedVms.SEEDS_START && FIRST_SEED + SEEDS >= SimulatedVms.SEEDS_END) {
       assertThat(reached).containsAll(MIGRATION_CASES);
     }
+    if (FIRST_SEED <= SimulatedStandbys.SEEDS_START
+        && FIRST_SEED + SEEDS >= SimulatedStandbys.SEEDS_END) {
+      assertThat(reached).containsAll(STANDBY_CASES);
+    }
   }
 
-  @Test
-  void aSeedReplaysEveryCommitExactly() {
-    assertThat(commits(5)).hasSizeGreaterThan(100).isEqualTo(commits(5));
+  @ParameterizedTest
+  @ValueSource(longs = {5, SimulatedStandbys.SEEDS_START})
+  void aSeedReplaysEveryCommitExactly(long seed) {
+    assertThat(commits(seed)).hasSizeGreaterThan(100).isEqualTo(commits(seed));
   }
 
   private static List<String> commits(long seed) {
@@ -96,6 +128,18 @@ class SimulatedClusterTest {
     assertThat(firstNoticed(mutation))
         .as("a seed that shows " + mutation)
         .isBetween(0, SEEDS_PER_MUTATION_MAX);
+  }
+
+  @Tag("slow")
+  @ParameterizedTest
+  @EnumSource
+  void aKnownBugOfStandbysIsNoticed(StandbyMutation mutation) {
+    assertThatThrownBy(
+            () ->
+                LongStream.range(SimulatedStandbys.SEEDS_START, SimulatedStandbys.SEEDS_END)
+                    .forEach(seed -> new SimulatedCluster(seed, mutation).run()))
+        .isInstanceOf(Violation.class)
+        .hasMessageContaining(mutation.noticedAs);
   }
 
   @Test

@@ -173,7 +173,7 @@ final class SimulatedStandbys {
 
   private void entered(VolumeJob job, VolumeJobPhase from) {
     var kind = StandbySettings.isFailover(job) ? "a failover" : "a move to a standby";
-    var message = job.getMessage().replaceAll("node-\\d+", "N").replaceAll(" of volume .*", "");
+    var message = job.getMessage().replaceAll("node-\\d+", "N").replaceAll("( of volume |;).*", "");
     if (StandbySettings.isStandby(job)) {
       cluster.reach("a standby ends: " + message);
     } else if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING) {

@@ -57,8 +57,11 @@ final class TrafficGate implements AutoCloseable {
 
   /// Follows the deadline and the task's processes. After a failure, the next deadline tries again.
   void passUntil(long deadline) throws IOException {
-    // What a killed task has left in its sockets must not leave after the deadline.
-    if (main != null && !ProcFs.alive(main.id()) && ProcFs.uptimeMillis() < deadline) {
+    if (main != null && !ProcFs.alive(main.id())) {
+      if (ProcFs.uptimeMillis() >= deadline) {
+        // What a killed task has left in its sockets must not leave.
+        return;
+      }
       remove();
     }
     var process = main == null ? oldestProcess() : main;

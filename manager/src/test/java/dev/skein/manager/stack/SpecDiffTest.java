@@ -8,6 +8,7 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.UpdateOrder;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -96,5 +97,15 @@ class SpecDiffTest {
             "TaskTemplate.ContainerSpec.Env[URL]: (hidden) -> (hidden, changed)",
             "TaskTemplate.ContainerSpec.Env[api_key]:  -> (hidden)",
             "TaskTemplate.ContainerSpec.Image: auth:1 -> auth:2");
+  }
+
+  @Test
+  void aStandbyWithOnlyDefaultsIsADifferenceAndAWrittenDefaultIsNone() {
+    var plain = ServiceSpec.newBuilder().setStandby(StandbyConfig.getDefaultInstance()).build();
+    var written = plain.toBuilder();
+    written.getStandbyBuilder().getEveryBuilder().setSeconds(60);
+    assertThat(SpecDiff.between(ServiceSpec.getDefaultInstance(), plain))
+        .anyMatch(change -> change.getPath().equals("Standby.Every"));
+    assertThat(SpecDiff.between(plain, written.build())).isEmpty();
   }
 }

@@ -15,7 +15,7 @@ import dev.skein.model.StandbyText;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.FailoverVolumeRequest;
 import java.io.IOException;
-import java.util.List;
+import java.util.ArrayList;
 
 /// `skein volume failover`
 final class VolumeFailoverCommand {
@@ -52,15 +52,16 @@ final class VolumeFailoverCommand {
                   StandbyText.time(Times.duration(plan.getRoundAge()))));
       context.out().flush();
     }
-    var loss = "a failover loses " + StandbyText.loss(plan.getJob(), plan.getSource());
+    var warnings = new ArrayList<>(planned.getWarningsList());
+    warnings.add("a failover loses " + StandbyText.loss(plan.getJob(), plan.getSource()));
     if (arguments.is("dry-run")) {
-      context.warn(loss);
-      planned.getWarningsList().forEach(context::warn);
+      warnings.forEach(context::warn);
       return ExitCode.SUCCESS;
     }
-    Confirmation.warnFirst(context, arguments, List.of(loss));
+    Confirmation.warnFirst(context, arguments, warnings);
     // While the user has thought about it, the volume may have got another owner.
     request.setDryRun(false).setFrom(plan.getJob().getSourceNodeId());
-    return VolumeJobProgress.follow(context, arguments, post(client, target, request.build()));
+    var begun = post(client, target, request.build()).toBuilder().clearWarnings();
+    return VolumeJobProgress.follow(context, arguments, begun.build());
   }
 }

@@ -114,9 +114,11 @@ public record StandbyProblems(ClusterState state, Instant now) {
   public @Nullable String advice(Task task) {
     for (var job : VolumeStandbys.all(state)) {
       var owner = job.getSourceNodeId();
-      if (VolumeJobs.isLost(state, owner)
-          && VolumeGroup.of(state, owner, job.getVolumesList()).tasks().contains(task)) {
-        return advice(VolumeGroup.of(state, owner, job.getVolumesList()), job.getVolumes(0));
+      if (VolumeJobs.isLost(state, owner) && VolumeJobs.concerns(state, job, task)) {
+        var group = VolumeGroup.of(state, owner, job.getVolumesList());
+        if (group.tasks().contains(task)) {
+          return advice(group, job.getVolumes(0));
+        }
       }
     }
     return null;

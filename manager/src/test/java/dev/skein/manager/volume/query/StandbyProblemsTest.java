@@ -11,10 +11,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.volume.plan.FailoverRules;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.metrics.LatencyHistogram;
+import dev.skein.metrics.Metrics;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
@@ -24,6 +27,7 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -118,6 +122,32 @@ class StandbyProblemsTest {
                 + " freeze took too long.");
     completeRound();
     assertThat(behind()).isEmpty();
+  }
+
+  @Test
+  void eachVolumeHasAMetricForItsStandbysAge() {
+    addStandbyNode();
+    completeRound();
+    var ages = new ArrayList<String>();
+    var metrics =
+        new Metrics() {
+          @Override
+          public void gauge(String name, String help, double value, String... labels) {
+            if (name.equals("skein_volume_standby_age_seconds")) {
+              ages.add(String.join(" ", labels) + " " + value);
+            }
+          }
+
+          @Override
+          public void counter(String name, String help, double value, String... labels) {}
+
+          @Override
+          public void histogram(
+              String name, String help, LatencyHistogram value, String... labels) {}
+        };
+    ClusterMetrics.report(metrics, world.state(), world.now().plusSeconds(7));
+    assertThat(ages)
+        .containsExactly("volume data owner a standby b 7.0", "volume log owner a standby b 7.0");
   }
 
   @Test

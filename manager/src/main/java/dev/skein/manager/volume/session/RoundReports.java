@@ -8,27 +8,27 @@ import java.time.Instant;
 
 /// Records the rounds that a standby's node reports, with instants by the leader's clock. Pure.
 final class RoundReports {
-  /// A report's way to the leader makes its round seem newer than it is. The owner's clock corrects
-  /// that by this much at most, because it may be wrong.
-  private static final Duration DELAY_MAX = Duration.ofSeconds(5);
+  /// The clocks of two leaders may differ by this much.
+  private static final Duration SKEW_MAX = Duration.ofSeconds(5);
 
   private RoundReports() {}
 
-  /// Turns the age of a report that has just arrived into its round's instant.
-  static VolumeReport dated(VolumeReport report, Instant now) {
+  /// Turns the age of a report that has just arrived into its round's instant. A delayed report
+  /// makes the round seem newer than it is, and so does an owner's clock that is ahead, so the
+  /// earlier of the two counts. A clock that dates the round before its predecessor is ignored.
+  static VolumeReport dated(VolumeJob job, VolumeReport report, Instant now) {
     if (!report.hasRoundAge()) {
       return report;
     }
     var byAge = now.minus(Times.duration(report.getRoundAge()));
     var byOwner = Times.instant(report.getRound().getInstant());
-    var corrects = byOwner.isBefore(byAge) && !byOwner.isBefore(byAge.minus(DELAY_MAX));
+    var corrects = byOwner.isBefore(byAge) && !byOwner.isBefore(earliest(job, now).minus(SKEW_MAX));
     var dated = report.toBuilder().clearRoundAge();
     dated.getRoundBuilder().setInstant(Times.timestamp(corrects ? byOwner : byAge));
     return dated.build();
   }
 
-  /// Returns the standby or failover with the round of a [#dated] report, if that round is newer. A
-  /// round without an instant is at least as new as the one before, and as the standby itself.
+  /// Returns the standby or failover with the round of a [#dated] report, if that round is newer.
   static VolumeJob withRound(VolumeJob job, VolumeReport report, Instant now) {
     var number = report.getRound().getNumber();
     // A node that has lost its copy counts from 1 again.
@@ -40,8 +40,7 @@ final class RoundReports {
     }
     var round = report.getRound().toBuilder();
     if (!round.hasInstant()) {
-      var known = Times.instant(job.hasRound() ? job.getRound().getInstant() : job.getCreatedAt());
-      round.setInstant(Times.timestamp(known.isAfter(now) ? now : known));
+      round.setInstant(Times.timestamp(earliest(job, now)));
     }
     var next = job.toBuilder().setRound(round).clearMessage();
     if (job.hasLostAt() && Times.compare(job.getLostAt(), round.getInstant()) < 0) {
@@ -49,5 +48,11 @@ final class RoundReports {
       next.setLostAt(Times.timestamp(now));
     }
     return next.build();
+  }
+
+  /// A new round is at least as new as the one before, and as the standby itself.
+  private static Instant earliest(VolumeJob job, Instant now) {
+    var known = Times.instant(job.hasRound() ? job.getRound().getInstant() : job.getCreatedAt());
+    return known.isAfter(now) ? now : known;
   }
 }

@@ -85,13 +85,17 @@ final class VolumeReportWriter {
   void propose(ClusterState state, FeedOutput output, Instant now) {
     for (var id : List.copyOf(writes.keySet())) {
       var write = Objects.requireNonNull(writes.get(id));
-      write.reports.replaceAll((_, report) -> RoundReports.dated(report, now));
       var job = state.objects(Kinds.VOLUME_JOB).get(id);
-      var changes = job == null ? List.<Change>of() : changes(state, job, write.reports, now);
-      if (job != null && changes.isEmpty()) {
+      if (job == null) {
+        writes.remove(id);
+        continue;
+      }
+      write.reports.replaceAll((_, report) -> RoundReports.dated(job, report, now));
+      var changes = changes(state, job, write.reports, now);
+      if (changes.isEmpty()) {
         changes = freezes(state, job, write.reports.get(job.getSourceNodeId()), now);
       }
-      if (job == null || changes.isEmpty()) {
+      if (changes.isEmpty()) {
         writes.remove(id);
       } else if (!versions(state, job).equals(write.proposedOn)
           || (write.retryAt != null && !now.isBefore(write.retryAt))) {

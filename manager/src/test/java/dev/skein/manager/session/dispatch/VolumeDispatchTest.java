@@ -216,8 +216,18 @@ class VolumeDispatchTest {
   }
 
   @Test
-  void theOwnersClockCanOnlyMakeARoundALittleOlder() {
+  void aReportThatWasDelayedForLongMakesNoRoundNewer() {
     beginStandby();
+    tell(target, round(1, 2));
+    world.pass(Duration.ofSeconds(90), source, target);
+    tell(target, round(2, 60));
+    assertThat(roundAge()).isEqualTo(60);
+  }
+
+  @Test
+  void anOwnersClockThatIsAheadOrFarBehindIsIgnored() {
+    beginStandby();
+    world.pass(Duration.ofSeconds(10), source, target);
     tell(target, round(1, 6));
     assertThat(roundAge()).isEqualTo(6);
     tell(target, round(2, -3_600));

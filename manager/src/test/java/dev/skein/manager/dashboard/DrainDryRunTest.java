@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.volume.plan.VmWorld;
+import dev.skein.manager.volume.plan.VolumeWorld;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -37,5 +38,26 @@ class DrainDryRunTest {
         .singleElement()
         .asString()
         .startsWith("tied.1 can't migrate");
+  }
+
+  @Test
+  void aReplicaGoesToItsStandbyIfItHasFailoverOrTheDrainMovesVolumes() {
+    var world = VolumeWorld.create("z");
+    world.create(VolumeWorld.withStandby("db", "data", true));
+    world.create(VolumeWorld.withStandby("files", "docs", false)).work();
+    VolumeWorld.join(world, "b");
+    VolumeWorld.completeRounds(world);
+    VolumeWorld.join(world, "a");
+    var state = world.work().state();
+    var seen = new Observation(state, Map.of(), List.of(), world.now());
+    var context = new ViewContext(ReadScope.all(state), seen, List::of);
+    var owner = Objects.requireNonNull(state.node("z"));
+
+    assertThat(new DrainDryRun(context, owner, false).preview().getStepsList())
+        .extracting(step -> step.getTask() + ">" + step.getTo())
+        .containsExactlyInAnyOrder("db.1>b", "files.1>");
+    assertThat(new DrainDryRun(context, owner, true).preview().getStepsList())
+        .extracting(step -> step.getTask() + ">" + step.getTo())
+        .containsExactlyInAnyOrder("db.1>b", "files.1>b");
   }
 }

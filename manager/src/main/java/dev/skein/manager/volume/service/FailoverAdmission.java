@@ -40,13 +40,12 @@ record FailoverAdmission(FailoverVolumeRequest request, String id, Instant now)
   private Node owner(ClusterState state) throws Rejection {
     var name = request.getName();
     var from = request.getFrom();
+    var holders = VolumeClaimHolders.of(state);
+    var named = holders.stream().filter(it -> NodeNames.of(it).equalsIgnoreCase(from)).toList();
+    // One node's name may also be the beginning of another's id.
     var owners =
-        VolumeClaimHolders.of(state).stream()
-            .filter(
-                node ->
-                    from.isEmpty()
-                        || node.getId().startsWith(from)
-                        || NodeNames.of(node).equalsIgnoreCase(from))
+        holders.stream()
+            .filter(node -> named.isEmpty() ? node.getId().startsWith(from) : named.contains(node))
             .filter(node -> !VolumeGroup.of(state, node.getId(), name).claims().isEmpty())
             .toList();
     if (owners.isEmpty()) {

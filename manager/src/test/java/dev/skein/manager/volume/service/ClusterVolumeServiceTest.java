@@ -14,6 +14,7 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -293,5 +294,60 @@ class ClusterVolumeServiceTest {
     var _ = move(request().setName("logs"));
     refused(
         request(), "needs 110 MiB, with a reserve of 10%, and 100 MiB are free once other jobs");
+  }
+
+  /// Node n2 has a standby whose latest round, if any, is 40 s old.
+  private void standby(int rounds) {
+    var cluster = requireNonNull(store.state().cluster()).toBuilder().setFeatureLevel(7);
+    commit(ChangeSets.update(cluster.build()));
+    List.of("n1", "n2")
+        .forEach(id -> change(id, it -> it.getDescriptionBuilder().setFeatureLevel(7)));
+    var job = VolumeJob.newBuilder().setId("standby").addVolumes("data");
+    job.setType(VolumeJobType.VOLUME_JOB_TYPE_STANDBY).setSourceNodeId("n1").setTargetNodeId("n2");
+    job.setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING);
+    if (rounds > 0) {
+      job.getRoundBuilder().setNumber(rounds).setInstant(Times.timestamp(NOW.minusSeconds(40)));
+    }
+    commit(ChangeSets.create(Kinds.VOLUME_JOB, job.build()));
+  }
+
+  private VolumeJobList failover(boolean dryRun) {
+    var request = FailoverVolumeRequest.newBuilder().setName("data").setDryRun(dryRun).build();
+    return call(observer -> service.failover(request, observer));
+  }
+
+  @Test
+  void aMoveToACompleteStandbyNeedsNoRoomForAnotherCopy() {
+    standby(1);
+    disk("n2").setFreeBytes(1 << 20);
+    refused(request().setVerifyAll(true), "has no room");
+    assertThat(move(request()).getJobs(0).getJob().getStandbyId()).isEqualTo("standby");
+  }
+
+  @Test
+  void aMoveToAnIncompleteStandbyNeedsRoom() {
+    standby(0);
+    disk("n2").setFreeBytes(1 << 20);
+    refused(request(), "has no room");
+  }
+
+  @Test
+  void anAdminsFailoverSaysTheAgeAndBeginsOnce() {
+    standby(1);
+    assertThatThrownBy(() -> failover(false)).hasMessageContaining("is not down");
+    change("n1", node -> node.getStatusBuilder().setState(NodeState.NODE_STATE_DOWN));
+    var index = store.state().index();
+    assertThat(Times.duration(failover(true).getJobs(0).getRoundAge())).hasSeconds(40);
+    caller = Principal.newBuilder().setUser("ada").setRole(UserRole.USER_ROLE_DEPLOYER).build();
+    assertThatThrownBy(() -> failover(false)).hasMessageContaining("needs the role admin");
+    assertThat(store.state().index()).isEqualTo(index);
+
+    caller = Principals.LEADER;
+    var id = failover(false).getJobs(0).getJob().getId();
+
+    var job = requireNonNull(store.state().objects(Kinds.VOLUME_JOB).get(id));
+    assertThat(job.getStandbyId()).isEqualTo("standby");
+    assertThat(job.getSourceLost()).isTrue();
+    assertThatThrownBy(() -> failover(false)).hasMessageContaining("is under way");
   }
 }

@@ -45,4 +45,15 @@ class FailoverAdmissionTest {
     assertThat(admitted.warnings()).singleElement().asString().startsWith("this ends the move");
     assertThat(VolumeJobs.unfinished(world.state())).map(VolumeJob::getId).containsExactly("f");
   }
+
+  @Test
+  void aNodesNameNeverMeansAnotherNodeWhoseIdBeginsWithIt() {
+    world.create(withStandby("db", "data", false)).work();
+    VolumeWorld.join(world, "zebra");
+    world.scale("db", 2).work();
+    VolumeWorld.join(world, "a");
+    completeRounds(world);
+    world.nodeState("zebra", NODE_STATE_DOWN).work();
+    assertThatThrownBy(() -> decide("data", "z")).hasMessageContaining("node z has volume data");
+  }
 }

@@ -127,9 +127,6 @@ final class EventMapper {
             .putAttributes("state", word(job.getPhase(), "VOLUME_JOB_PHASE_"));
     if (StandbySettings.isFailover(job)) {
       event.putAttributes("job", "failover");
-    }
-    if (StandbySettings.isFailover(job)) {
-      event.putAttributes("job", "failover");
     } else if (Migrations.is(job)) {
       event.putAttributes("name", ServiceStates.replicaName(commit.after(), job.getTaskId()));
       event.putAttributes("task.id", job.getTaskId());

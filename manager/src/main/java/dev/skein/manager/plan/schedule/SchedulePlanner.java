@@ -28,7 +28,6 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
-import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Instant;
@@ -265,18 +264,15 @@ public final class SchedulePlanner implements Planner {
       return reason != null;
     }
 
-    private @Nullable VolumeJob usableStandby(Node owner, String volume) {
-      var standby = VolumeStandbys.best(state, owner.getId(), volume);
-      return standby != null
-              && standby.hasRound()
-              && VolumeJobs.isLost(state, owner.getId())
-              && !VolumeJobs.isLost(state, standby.getTargetNodeId())
-          ? standby
-          : null;
-    }
-
     /// The text is stored, so it gives the standby's age at a fixed time.
-    private String failoverAdvice(VolumeJob standby, Node owner, String volume) {
+    private @Nullable String failoverAdvice(Node owner, String volume) {
+      var standby =
+          NodeStates.isDown(owner) ? VolumeStandbys.best(state, owner.getId(), volume) : null;
+      if (standby == null
+          || !standby.hasRound()
+          || VolumeJobs.isLost(state, standby.getTargetNodeId())) {
+        return null;
+      }
       return "; \"skein volume failover %s\" takes the standby on node %s, which was %s old when the node was lost"
           .formatted(
               volume,
@@ -295,9 +291,9 @@ public final class SchedulePlanner implements Planner {
               .formatted(NodeNames.of(home.node()), NodePaths.describe(volume));
       var heir = VolumeClaimHolders.heir(state, home.node());
       var violated = heir == null ? "" : occupancy.requirementsOf(task, state).violated(heir);
-      var standby = heir == null ? usableStandby(home.node(), volume) : null;
-      if (standby != null) {
-        explain(task, waiting + failoverAdvice(standby, home.node(), volume));
+      var failover = heir == null ? failoverAdvice(home.node(), volume) : null;
+      if (failover != null) {
+        explain(task, waiting + failover);
       } else if (heir != null && !violated.isEmpty()) {
         explain(
             task,

@@ -47,4 +47,9 @@ public final class StandbySettings {
   public static boolean isFailover(VolumeJob job) {
     return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE && !job.getStandbyId().isEmpty();
   }
+
+  /// Returns a standby without the fields that its rounds change.
+  public static VolumeJob withoutRounds(VolumeJob standby) {
+    return standby.toBuilder().clearRound().clearMessage().clearVersion().clearUpdatedAt().build();
+  }
 }

@@ -18,12 +18,14 @@ public final class ClusterState {
   private static final ClusterState EMPTY =
       new ClusterState(
           0,
+          0,
           Kinds.NUMBERED.stream().map(ObjectTable::empty).toArray(ObjectTable<?>[]::new),
           TaskIndex.empty(TaskIndex.BY_SLOT),
           TaskIndex.empty(TaskIndex.BY_SERVICE),
           PersistentMap.empty());
 
   private final long index;
+  private final long notableIndex;
   // In the order of the kinds' numbers.
   private final ObjectTable<?>[] tables;
   private final TaskIndex<Task> serviceTasks;
@@ -32,11 +34,13 @@ public final class ClusterState {
 
   ClusterState(
       long index,
+      long notableIndex,
       ObjectTable<?>[] tables,
       TaskIndex<Task> serviceTasks,
       TaskIndex<TaskIndex.Ref> nodeTasks,
       PersistentMap<String> claims) {
     this.index = index;
+    this.notableIndex = notableIndex;
     this.tables = tables;
     this.serviceTasks = serviceTasks;
     this.nodeTasks = nodeTasks;
@@ -50,6 +54,12 @@ public final class ClusterState {
   /// The index of the last log entry applied.
   public long index() {
     return index;
+  }
+
+  /// The [#index], except that [rounds of standbys][ObjectChange#isFurtherRound] don't advance it.
+  /// They go on in an idle cluster. Not replicated: after a snapshot, managers may differ in it.
+  public long notableIndex() {
+    return notableIndex;
   }
 
   /// All objects of a kind, by id. The same instance in every later state until one changes.

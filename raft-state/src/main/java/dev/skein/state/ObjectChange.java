@@ -1,6 +1,8 @@
 package dev.skein.state;
 
 import com.google.protobuf.Message;
+import dev.skein.model.StandbySettings;
+import dev.skein.proto.v1.VolumeJob;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +37,16 @@ public record ObjectChange<M extends Message>(Kind<M> kind, @Nullable M before, 
 
   public boolean isRemove() {
     return after == null;
+  }
+
+  /// Whether the change only records how a standby's rounds go, other than that its first is
+  /// complete. Neither the planners nor the nodes act on that.
+  public boolean isFurtherRound() {
+    return before instanceof VolumeJob was
+        && after instanceof VolumeJob job
+        && StandbySettings.isStandby(job)
+        && was.hasRound() == job.hasRound()
+        && StandbySettings.withoutRounds(was).equals(StandbySettings.withoutRounds(job));
   }
 
   /// Merges this change with the object's next one; null if they cancel out.

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// Private methods that check something return the problem, or null.
 final class StateEditor {
   private final long index;
+  private final long notableBefore;
   private final Version version;
 
   // In the order of the kinds' numbers.
@@ -36,6 +37,7 @@ final class StateEditor {
     this.tables = new ObjectTable.Editor<?>[base.tables().length];
     Arrays.setAll(tables, i -> new ObjectTable.Editor<>(base.tables()[i]));
     this.index = index;
+    this.notableBefore = base.notableIndex();
     // Shared by all objects of the entry, like the timestamp, to save memory.
     this.version = Version.newBuilder().setIndex(index).build();
     this.serviceTasks = base.serviceTasks().edit();
@@ -46,8 +48,10 @@ final class StateEditor {
   ClusterState toState() {
     var edited = new ObjectTable<?>[tables.length];
     Arrays.setAll(edited, i -> tables[i].toTable());
+    var isRoutine = !changes.isEmpty() && changes.stream().allMatch(ObjectChange::isFurtherRound);
+    var notable = isRoutine ? notableBefore : index;
     return new ClusterState(
-        index, edited, serviceTasks.toIndex(), nodeTasks.toIndex(), claims.toMap());
+        index, notable, edited, serviceTasks.toIndex(), nodeTasks.toIndex(), claims.toMap());
   }
 
   List<ObjectChange<?>> changes() {

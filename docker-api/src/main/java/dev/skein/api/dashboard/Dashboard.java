@@ -76,7 +76,7 @@ public final class Dashboard implements Closeable {
 
   private static long index(LocalNode node) {
     var replica = node.replica();
-    return replica == null ? 0 : replica.index();
+    return replica == null ? 0 : replica.notableIndex();
   }
 
   /// Returns a server of the page and the API for the API port. It does not listen yet.

@@ -4,7 +4,6 @@ import com.google.protobuf.Message;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -61,7 +60,7 @@ public final class DirtyKeys {
     } else if (change.object() instanceof Config config) {
       superseded |= config.getSuperseded();
     } else if (change.is(Kinds.VOLUME_JOB)) {
-      volumeJobs |= !VolumeStandbys.isFurtherRound(change);
+      volumeJobs |= !change.isFurtherRound();
     } else if (change.is(Kinds.IMAGE)) {
       images = true;
     } else if (change.is(Kinds.STACK_DEFINITION)) {

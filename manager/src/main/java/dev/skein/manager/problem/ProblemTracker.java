@@ -143,7 +143,7 @@ public final class ProblemTracker extends LeaderThread {
   private synchronized Look lookIfDue() {
     if (last != null && last.isSettled) {
       var rested = nanoTime.getAsLong() - last.endNanos;
-      var hasChanged = last.index != store.state().index();
+      var hasChanged = last.index < store.state().notableIndex();
       if (rested < PERIOD_MAX.toNanos()
           && !(hasChanged && rested >= last.costNanos * REST_FACTOR)) {
         return last;

@@ -20,8 +20,9 @@
 ///
 /// 1. `VolumeStandbyPlanner` begins it for each group that `VolumeStandbys` names, on a node that
 ///    `StandbyTargets` chooses. A standby never changes its nodes or volumes: a new one replaces
-///    it. 2. Its node times the rounds. `RoundReports` dates each by the leader's clock, and the
-///    commit wakes no planner and changes no order.
+///    it.
+/// 2. Its node times the rounds. `RoundReports` dates each by the leader's clock. The commit wakes
+///    no planner, page or search for problems, and changes no order.
 /// 3. A failover is a restore that takes the standby's copy. A user or the planner begins it
 ///    through `FailoverRules`. The nodes' lease keeps the former owner from serving (`lease`).
 /// 4. A move to the standby's node takes the copy too. Each job that moves or replaces the volumes

@@ -25,16 +25,20 @@ public final class StandbyTargets {
   private final ClusterState state;
   private final MoveTargets targets;
   private final Map<String, Integer> standbysOn = new HashMap<>();
+  private int room;
 
   public StandbyTargets(ClusterState state) {
     this.state = state;
     this.targets = new MoveTargets(state);
-    VolumeStandbys.all(state).forEach(standby -> count(standby.getTargetNodeId()));
+    this.room = VolumeBackupPlanner.room(state);
+    VolumeStandbys.all(state)
+        .forEach(it -> standbysOn.merge(it.getTargetNodeId(), 1, Integer::sum));
   }
 
-  /// Counts one more standby on the node.
+  /// Counts a new standby on the node.
   void count(String nodeId) {
     standbysOn.merge(nodeId, 1, Integer::sum);
+    room--;
   }
 
   /// Returns why the node could not take over the group now, or null if it could.
@@ -93,7 +97,7 @@ public final class StandbyTargets {
       return "node %s has the volume, but %s"
           .formatted(VolumeJobs.nodeName(state, group.nodeId()), lack);
     }
-    return VolumeBackupPlanner.room(state) > 0
+    return room > 0
         ? group.obstacle(VolumeGroup.Need.MOVE)
         : "the cluster has its limit of jobs on volumes";
   }

@@ -128,7 +128,7 @@ public final class VolumeFeed implements NodeFeed {
     state = commit.after();
     for (var change : commit.changes()) {
       var job = change.of(Kinds.VOLUME_JOB);
-      if (job != null && !VolumeStandbys.isFurtherRound(job)) {
+      if (job != null && !job.isFurtherRound()) {
         index(job.before(), job.after());
       } else if (job == null && !change.is(Kinds.TASK)) {
         // Orders hold the nodes' addresses, and repositories with their secrets.
@@ -273,7 +273,7 @@ public final class VolumeFeed implements NodeFeed {
     // The nodes know a standby's rounds, and would otherwise get new orders after each.
     var isStandby = StandbySettings.isStandby(job);
     var order =
-        VolumeOrder.newBuilder().setJob(isStandby ? VolumeStandbys.withoutRounds(job) : job);
+        VolumeOrder.newBuilder().setJob(isStandby ? StandbySettings.withoutRounds(job) : job);
     order.setRestartsEarly(FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE);
     var source = state.node(job.getSourceNodeId());
     order.setSourceName(VolumeJobs.nodeName(state, job.getSourceNodeId()));

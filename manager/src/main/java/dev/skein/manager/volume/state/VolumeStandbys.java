@@ -11,7 +11,6 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import dev.skein.state.ObjectChange;
 import dev.skein.state.UniqueClaims;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -160,21 +159,6 @@ public final class VolumeStandbys {
             })
         .findFirst()
         .orElse(null);
-  }
-
-  /// Whether the change only records how a standby's rounds go, other than that its first is
-  /// complete. Neither the planners nor the nodes act on that.
-  public static boolean isFurtherRound(ObjectChange<?> change) {
-    return change.before() instanceof VolumeJob before
-        && change.after() instanceof VolumeJob after
-        && StandbySettings.isStandby(after)
-        && before.hasRound() == after.hasRound()
-        && withoutRounds(before).equals(withoutRounds(after));
-  }
-
-  /// Returns a standby without the fields that its rounds change.
-  public static VolumeJob withoutRounds(VolumeJob standby) {
-    return standby.toBuilder().clearRound().clearMessage().clearVersion().clearUpdatedAt().build();
   }
 
   /// Returns the standby as ended. While the owner is lost, its copy may be the only one, and does

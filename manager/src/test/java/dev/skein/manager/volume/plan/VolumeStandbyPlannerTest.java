@@ -30,13 +30,18 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
+import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.SplittableRandom;
 import java.util.function.Consumer;
+import java.util.stream.Gatherers;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -309,5 +314,39 @@ class VolumeStandbyPlannerTest {
     assertThat(VolumeStandbys.all(restored)).containsExactly(standby());
     assertThat(VolumeGroup.allOn(restored, "manager")).isEmpty();
     assertThat(VolumeGroup.of(restored, "z", "data").claims()).hasSize(1);
+  }
+
+  @Test
+  void roundsAfterTheFirstDontAdvanceTheIndexThatPagesAndProblemsFollow() {
+    var before = world.state();
+    assertThat(before.notableIndex()).isEqualTo(before.index());
+    completeRounds(world);
+    assertThat(world.state().index()).isGreaterThan(before.index());
+    assertThat(world.state().notableIndex()).isEqualTo(before.index());
+    edit(ServiceSpec.Builder::clearStandby);
+    assertThat(world.state().notableIndex()).isEqualTo(world.state().index());
+  }
+
+  @Test
+  void standbysThatBeginTogetherKeepTheLimitOfJobs() {
+    world.create(VolumeWorld.stateful("x", "xs")).create(VolumeWorld.stateful("y", "ys")).work();
+    for (var name : List.of("x", "y")) {
+      world.update(name, spec -> spec.setStandby(StandbyConfig.getDefaultInstance()));
+    }
+    var ended =
+        VolumeStandbys.all(world.state()).getFirst().toBuilder().setPhase(VOLUME_JOB_PHASE_DONE);
+    var fillers =
+        IntStream.range(1, VolumeBackupPlanner.room(world.state()))
+            .mapToObj(i -> ChangeSets.create(Kinds.VOLUME_JOB, ended.setId("j" + i).build()));
+    fillers
+        .gather(Gatherers.windowFixed(5_000))
+        .forEach(it -> world.store().commit(ChangeSets.of(world.now(), it)));
+    var state = world.state();
+
+    var plan =
+        new VolumeStandbyPlanner(new IdSource(new SplittableRandom(1)))
+            .plan(state, DirtyKeys.everythingIn(state), world.now());
+
+    assertThat(plan.changes()).hasSize(1);
   }
 }

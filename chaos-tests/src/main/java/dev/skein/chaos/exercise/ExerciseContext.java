@@ -14,6 +14,7 @@ import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
 import dev.skein.model.RealTime;
+import dev.skein.model.Times;
 import dev.skein.node.swarm.TaskLeftovers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -150,8 +151,7 @@ public final class ExerciseContext {
   }
 
   /// Backs the cluster up to [#backup], then replaces every node by an empty one. Customers write
-  /// nothing in between, so a
-  /// restore loses no order.
+  /// nothing in between, so a restore loses no order.
   void destroyCluster() throws IOException {
     var leader = lab.leader(PATIENCE);
     ordering.lock();
@@ -180,7 +180,19 @@ public final class ExerciseContext {
       injections.add(() -> lab.ask(client -> client.deleteIfPresent(lost + "?force=true")));
       var backupAge = Duration.between(database.lastBackup(), Instant.now());
       destroy(node());
-      database.nodeIsLost(backupAge);
+      database.nodeIsLost("backup", backupAge);
+    }
+  }
+
+  /// Gives the database a standby, and cuts the affected node off a while later.
+  void cutOffDatabase() throws IOException, InterruptedException {
+    var database = new ExerciseDatabase(lab);
+    database.addStandby();
+    sleep(Duration.ofSeconds(10), Duration.ofSeconds(10));
+    if (!isOver()) {
+      var age = Times.duration(database.standby().getAge());
+      inject(FaultCatalogue.find("partition").orElseThrow(), node(), Map.of());
+      database.nodeIsLost("standby", age);
     }
   }
 

@@ -10,6 +10,9 @@ import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
 import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.ClusterVolume;
+import dev.skein.proto.v1.ClusterVolumeList;
+import dev.skein.proto.v1.StandbyStatus;
 import java.io.IOException;
 import java.net.Proxy;
 import java.net.URI;
@@ -36,7 +39,7 @@ public record ExerciseDatabase(Lab lab) {
   private static final String VOLUME = "volume";
   private static final String ACKNOWLEDGED = "acknowledged";
   private static final String BACKED_UP = "backed-up";
-  private static final String BACKUP_AGE = "backup-age";
+  private static final String COPY_AGE = "copy-age";
   private static final Duration PAUSE = Duration.ofMillis(500);
 
   /// The command that installs what this machine lacks for a database; empty if it lacks nothing.
@@ -141,14 +144,35 @@ public record ExerciseDatabase(Lab lab) {
         times.lines().findFirst().orElseThrow(() -> new IOException("the backup is gone")));
   }
 
-  void nodeIsLost(Duration backupAge) throws IOException {
-    Files.writeString(file(BACKUP_AGE), Long.toString(backupAge.toSeconds()));
+  /// Gives it a standby, and waits for a round. From then on, only the records from before are
+  /// required.
+  void addStandby() throws IOException {
+    Files.write(file(BACKED_UP), lines(ACKNOWLEDGED));
+    lab.skein("service update --quiet --standby --standby-every 30s", NAME);
+    lab.await("the standby has a round", ExerciseContext.PATIENCE, () -> standby().hasRound());
+  }
+
+  StandbyStatus standby() throws IOException {
+    var route = "/skein/v1/volumes?name=" + Files.readString(file(VOLUME));
+    var volumes = lab.ask(client -> client.get(route, ClusterVolumeList.getDefaultInstance()));
+    return volumes.getVolumesList().stream()
+        .filter(ClusterVolume::hasStandby)
+        .map(ClusterVolume::getStandby)
+        .findFirst()
+        .orElseThrow(() -> new IOException("the database has no standby"));
+  }
+
+  /// @param copy what the database can return from: `backup` or `standby`
+  void nodeIsLost(String copy, Duration age) throws IOException {
+    Files.writeString(
+        file(COPY_AGE),
+        "The %s was %d s old when the node was lost. ".formatted(copy, age.toSeconds()));
   }
 
   /// A sentence if it lacks a record that it must have.
   Optional<String> unmet() throws IOException {
     var hasBackup = Files.exists(file(BACKED_UP));
-    if (hasBackup && lines(BACKUP_AGE).isEmpty()) {
+    if (hasBackup && lines(COPY_AGE).isEmpty()) {
       return Optional.of("the trouble is not over");
     }
     try {
@@ -171,8 +195,7 @@ public record ExerciseDatabase(Lab lab) {
 
   /// What has become of the records, for the participant.
   public String debriefing(long lost) throws IOException {
-    var age = lines(BACKUP_AGE).stream().findFirst();
-    return age.map("The backup was %s s old when the node was lost. "::formatted).orElse("")
+    return String.join("", lines(COPY_AGE))
         + "The database has lost %d of the %d records that it acknowledged."
             .formatted(lost, lines(ACKNOWLEDGED).size());
   }

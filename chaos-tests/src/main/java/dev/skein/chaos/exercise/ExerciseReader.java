@@ -29,6 +29,7 @@ public final class ExerciseReader {
           "lost-quorum",
           "lost-cluster",
           "lost-database",
+          "database-fails-over",
           "one-way-partition",
           "disk-full",
           "slow-disk",
@@ -150,6 +151,12 @@ public final class ExerciseReader {
       step.fields("wait", "jitter");
       return pause(step, "wait");
     }
+    if (step.has("cut_off")) {
+      step.fields("cut_off");
+      requireDatabase(step, setup, victim);
+      ExerciseScenario.Step cut = ExerciseContext::cutOffDatabase;
+      return step.get("cut_off").choice(Map.of("database", cut)).orElse(cut);
+    }
     if (step.has("destroy")) {
       step.fields("destroy");
       var what = step.get("destroy").choice(Destroyed.values()).orElse(Destroyed.CLUSTER);
@@ -157,10 +164,7 @@ public final class ExerciseReader {
         return ExerciseContext::destroyCluster;
       }
       if (what == Destroyed.DATABASE) {
-        var hasDatabase = isSet(setup.get("database")) && isSet(setup.get("isolated"));
-        if (victim != Victim.WORKER || !hasDatabase) {
-          step.wrong("this needs setup: {victim: worker, isolated: true, database: true}");
-        }
+        requireDatabase(step, setup, victim);
         return ExerciseContext::destroyDatabase;
       }
       requireVictim(step, victim);
@@ -223,6 +227,13 @@ public final class ExerciseReader {
   private static void requireVictim(YamlField field, Victim victim) {
     if (victim == Victim.NONE) {
       field.wrong("this needs an affected node: set setup.victim");
+    }
+  }
+
+  private static void requireDatabase(YamlField step, YamlField setup, Victim victim) {
+    var hasDatabase = isSet(setup.get("database")) && isSet(setup.get("isolated"));
+    if (victim != Victim.WORKER || !hasDatabase) {
+      step.wrong("this needs setup: {victim: worker, isolated: true, database: true}");
     }
   }
 

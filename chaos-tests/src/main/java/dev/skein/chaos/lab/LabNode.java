@@ -170,7 +170,7 @@ public final class LabNode implements FaultableHost {
   }
 
   /// Whether all threads of the daemon have stopped. A system call under way delays that.
-  private boolean isHeld() throws IOException {
+  public boolean isHeld() throws IOException {
     return everyThread("stat", stat -> stat.startsWith("T", stat.lastIndexOf(')') + 2));
   }
 

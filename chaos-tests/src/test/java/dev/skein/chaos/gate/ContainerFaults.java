@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/// Faults that need containers. Each brings its own services, checks what becomes of
-/// them, and removes them. They need no dead-man process: all that they hurt goes with the lab.
+/// Faults that need containers. Each brings its own services, checks what becomes of them, and
+/// removes them. They need no dead-man process: all that they hurt goes with the lab.
 final class ContainerFaults {
   static final List<Fault> ALL =
       List.of(
@@ -39,7 +39,8 @@ final class ContainerFaults {
               "The disk fills during a pull",
               "The task says so, and runs once there is room.",
               ContainerFaults::fillDisk),
-          InterruptedMove.FAULT);
+          InterruptedMove.FAULT,
+          InterruptedStandby.FAULT);
 
   private static final int LAYER_BYTES = 4 << 20;
 
@@ -52,10 +53,11 @@ final class ContainerFaults {
 
   /// Why a lab can't have one of these faults; empty if it can, and for other faults.
   static Optional<String> unsupported(Fault fault, TestLab lab) {
-    return ALL.contains(fault) && lab.sandbox().isEmpty()
-        ? Optional.of(
-            "needs root and: apt-get install containerd runc docker-registry busybox-static")
-        : Optional.empty();
+    if (ALL.contains(fault) && lab.sandbox().isEmpty()) {
+      return Optional.of(
+          "needs root and: apt-get install containerd runc docker-registry busybox-static");
+    }
+    return fault.equals(InterruptedStandby.FAULT) ? DatabaseReplica.obstacle() : Optional.empty();
   }
 
   private static Sandbox sandbox(FaultTarget site) {

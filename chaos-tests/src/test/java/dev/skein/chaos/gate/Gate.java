@@ -269,6 +269,7 @@ final class Gate {
       alerts.prepare(targets.getFirst());
     }
     workload.takeLongestGap();
+    monitor.allowOverlaps(StandbyRows.includes(row));
     var began = System.nanoTime();
     var injections = new ArrayList<Injection>();
     // The probe remembers too few calls for a long hold and the time after it.
@@ -321,7 +322,11 @@ final class Gate {
     if (gap.compareTo(GAP_MAX.plus(outage)) > 0) {
       matrix.problem(row, "%d ms without an acknowledged change".formatted(gap.toMillis()));
     }
-    var hurt = targets.stream().map(LabNode::name).collect(Collectors.toSet());
+    var hurt = targets.stream().map(LabNode::name).collect(Collectors.toCollection(TreeSet::new));
+    if (StandbyRows.includes(row)) {
+      // The fault chooses further workers itself.
+      lab.workers().forEach(worker -> hurt.add(worker.name()));
+    }
     calls.addAll(mesh.between(began, whole));
     var requests = Requests.of(List.copyOf(calls), row.https() ? Set.of() : hurt);
     if (row.https() && !requests.lost().stream().map(Call::node).allMatch(hurt::contains)) {

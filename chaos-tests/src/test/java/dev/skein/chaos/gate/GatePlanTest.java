@@ -40,7 +40,8 @@ class GatePlanTest {
   @Test
   void aShortRunIsAPartOfAFullOne() {
     assertThat(GatePlan.of(Row.ALL, true, 5).steps()).hasSizeBetween(15, 40);
-    assertThat(Row.ALL).allSatisfy(row -> assertThat(row.shortCount()).isLessThan(row.count()));
+    assertThat(Row.ALL)
+        .allSatisfy(row -> assertThat(row.shortCount()).isLessThan(Math.max(1, row.count())));
   }
 
   @Test
@@ -100,7 +101,8 @@ class GatePlanTest {
     assertThat(Row.ALL)
         .allSatisfy(
             row -> {
-              if (row.target() != Row.Target.WORKER) {
+              // A row for standbys also cuts off the owner.
+              if (row.target() != Row.Target.WORKER && !StandbyRows.includes(row)) {
                 assertThat(row.lostMax()).as(row.name()).isZero();
               }
             });

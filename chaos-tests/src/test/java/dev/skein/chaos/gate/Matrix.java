@@ -6,9 +6,11 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /// The gate's findings so far. Used by one thread.
 final class Matrix {
+  private static final int NAME_WIDTH_MIN = 32;
 
   /// The totals and worst values of one kind of fault.
   private static final class Line {
@@ -129,11 +131,13 @@ final class Matrix {
             .filter(verdict -> !(verdict instanceof Verdict.Held))
             .map(Verdict::check)
             .toList();
+    var names = Stream.concat(lines.keySet().stream(), skipped.keySet().stream());
+    var column = "%-" + names.map(String::length).reduce(NAME_WIDTH_MIN, Math::max) + "s";
     var text = new StringBuilder();
     text.append(
-        "%-32s %5s  %-10s %14s %18s %14s  %s%n"
+        "%s %5s  %-10s %14s %18s %14s  %s%n"
             .formatted(
-                "FAULT",
+                column.formatted("FAULT"),
                 "COUNT",
                 "INVARIANTS",
                 "WORST GAP ms",
@@ -143,9 +147,9 @@ final class Matrix {
     lines.forEach(
         (name, line) ->
             text.append(
-                "%-32s %5d  %-10s %14d %18d %14s  %s%n"
+                "%s %5d  %-10s %14d %18d %14s  %s%n"
                     .formatted(
-                        name,
+                        column.formatted(name),
                         line.count,
                         line.broken > 0
                             ? line.broken + " BROKEN"
@@ -154,7 +158,8 @@ final class Matrix {
                         line.convergence.toMillis(),
                         line.lost + "/" + line.calls,
                         line.told)));
-    skipped.forEach((name, why) -> text.append("%-32s skipped: %s%n".formatted(name, why)));
+    skipped.forEach(
+        (name, why) -> text.append("%s skipped: %s%n".formatted(column.formatted(name), why)));
     if (!unclear.isEmpty()) {
       text.append(
           "?: not known to have held, as something of the whole run did not: %s%n"

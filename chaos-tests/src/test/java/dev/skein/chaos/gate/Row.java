@@ -119,11 +119,11 @@ public record Row(
   private static final Set<String> CHECKED_IN_SHORT_RUN =
       Set.of("kill the leader", "crash a worker", "a worker's tasks hang");
 
-  /// All rows. Faults of managers cost no calls: replicas and the other nodes' meshes keep working.
+  /// Faults of managers cost no calls: replicas and the other nodes' meshes keep working.
   ///
   /// The short run has one fault of each family, and the faults that no cheaper test covers.
   /// CONTRIBUTING.md names the tests that cover the others.
-  public static final List<Row> ALL =
+  private static final List<Row> WITHOUT_STANDBYS =
       List.of(
           row("kill the leader", "kill", Target.LEADER, 800, 1500, PLAIN, 14, 1, DOWN),
           row("kill a follower", "kill", Target.FOLLOWER, 500, 1500, PLAIN, 6, 0, DOWN),
@@ -526,6 +526,9 @@ public record Row(
                   raises(PROBLEM_TYPE_PROXY_DOWN))
               .overHttps()
               .costingInEachHold(CALLS_WITHOUT_A_PROXY));
+
+  public static final List<Row> ALL =
+      Stream.concat(WITHOUT_STANDBYS.stream(), StandbyRows.all().stream()).toList();
 
   private static Row row(
       String name,

@@ -8,6 +8,7 @@ import dev.skein.chaos.check.Verdict;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -29,6 +30,7 @@ public final class TaskMonitor implements AutoCloseable {
   private final Thread thread;
   private @Nullable ClusterSnapshot latest;
   private volatile boolean stopped;
+  private volatile boolean overlapsAllowed;
 
   private TaskMonitor(
       List<ManagerObserver> observers,
@@ -71,7 +73,7 @@ public final class TaskMonitor implements AutoCloseable {
         synchronized (this) {
           // Tasks that ran both before and after the snapshot also ran during it.
           running.retainAll(RunningTasks.ids());
-          slots.observe(snapshot, running);
+          slots.observe(snapshot, overlapsAllowed ? Set.of() : running);
           endpoints.observe(snapshot);
           latest = snapshot;
         }
@@ -80,6 +82,11 @@ public final class TaskMonitor implements AutoCloseable {
       }
       LockSupport.parkNanos(LOOK_NANOS);
     }
+  }
+
+  /// Sets whether a slot's old task may run on without a limit, as on a node that stays cut off.
+  public void allowOverlaps(boolean allowed) {
+    overlapsAllowed = allowed;
   }
 
   /// The verdicts on slots and endpoints so far.

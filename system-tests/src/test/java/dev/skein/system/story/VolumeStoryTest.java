@@ -370,4 +370,27 @@ final class VolumeStoryTest {
     assertThat(cli.ok(words("volume repository check nas"))).contains("no errors");
     assertThat(cli.ok(words("volume repository ls"))).contains("ok, ");
   }
+
+  @Test
+  @Order(12)
+  void aMoveToTheStandbyKeepsEveryAcknowledgedRow() throws Exception {
+    cli.ok(words("node update --availability active w1"));
+    try (var writer = PostgresWriter.start(sockets())) {
+      cli.ok(words("service update -d --standby-every 1s pg"));
+      awaitOutput("volume ls --cluster -f name=pg --format {{.StandbyAge}}", "s");
+      var standby =
+          cli.ok(words("volume ls --cluster -f name=pg --format {{.StandbyNode}}")).strip();
+      writer.awaitMore();
+
+      cli.ok(words("volume move pg --to ?", standby));
+
+      assertThat(writer.missing(writer.awaitMore())).isEmpty();
+      var volume = CLUSTER.node(standby).data().resolve("volumes/pg");
+      assertThat(volume.resolve("_data/db/postmaster.pid")).exists();
+      var jobs = words("volume jobs --format ?", "{{.Type}} {{.Phase}}");
+      Await.soon(
+          "the move has used the standby up",
+          () -> assertThat(cli.ok(jobs)).contains("standby done"));
+    }
+  }
 }

@@ -94,6 +94,7 @@ final class NodeVolumes implements AutoCloseable {
             new RoundCopier(
                 transfers,
                 staging,
+                leases,
                 job -> new VolumeFreezer(containers, runtimes.machines(), job, config.clock())),
             leases,
             migrator,

@@ -35,6 +35,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
@@ -57,6 +58,8 @@ final class StandbyRoundsTest {
   private Node a;
   private Node b;
 
+  private final List<String> leaseCalls = new CopyOnWriteArrayList<>();
+
   private final class Node {
     final String id;
     final BlockingQueue<VolumeReport> reports = new LinkedBlockingQueue<>();
@@ -76,10 +79,17 @@ final class StandbyRoundsTest {
               clock);
       var machines = new VmRuntime(own.resolve("vm"), daemon, containers, clock);
       staging = new VolumeStaging(containers.volumes(), _ -> false, "boot", clock);
+      var leases =
+          (StandbyLeases)
+              Proxy.newProxyInstance(
+                  getClass().getClassLoader(),
+                  new Class<?>[] {StandbyLeases.class},
+                  (_, method, _) -> leaseCalls.add(id + " " + method.getName()));
       var rounds =
           new RoundCopier(
               lab.worker(id).transfers(),
               staging,
+              leases,
               job -> new VolumeFreezer(containers, machines, job, clock));
       executor =
           new VolumeJobExecutor(
@@ -88,7 +98,7 @@ final class StandbyRoundsTest {
                   staging,
                   null,
                   rounds,
-                  idle(StandbyLeases.class),
+                  leases,
                   idle(VmMigrator.class),
                   null,
                   reports::add,
@@ -184,6 +194,15 @@ final class StandbyRoundsTest {
     owner.port = owner.await(job, report -> report.getPort() > 0).getPort();
     target.follow(owner, job);
     return job;
+  }
+
+  @Test
+  void theOwnerHoldsItsLeaseAfterThePromiseAndBeforeTheFirstRoundIsComplete() throws Exception {
+    a.write("first");
+    b.await(standby("s1", a, b), VolumeReport::hasRound);
+    assertThat(List.copyOf(leaseCalls))
+        .filteredOn(call -> !call.endsWith("retain"))
+        .startsWith("b promise", "a hold");
   }
 
   @Test

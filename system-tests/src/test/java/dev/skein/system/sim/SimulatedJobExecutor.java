@@ -36,13 +36,7 @@ final class SimulatedJobExecutor {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private static final Set<JobStep> ON_LEASE =
-      EnumSet.of(
-          JobStep.LEASE,
-          JobStep.PROMISE,
-          JobStep.REFUSE,
-          JobStep.RESUME,
-          JobStep.FORGET,
-          JobStep.DEPOSE);
+      EnumSet.of(JobStep.PROMISE, JobStep.REFUSE, JobStep.RESUME, JobStep.FORGET, JobStep.DEPOSE);
 
   private static final Set<JobStep> ON_STANDBY =
       EnumSet.of(JobStep.FETCH, JobStep.COMMIT, JobStep.APPLY, JobStep.SHELVE);

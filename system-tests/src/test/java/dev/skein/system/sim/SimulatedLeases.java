@@ -54,11 +54,6 @@ final class SimulatedLeases {
   void take(JobStep step, VolumeOrder order) {
     var job = order.getJob();
     switch (step) {
-      case LEASE -> {
-        if (held.putIfAbsent(job.getId(), job) == null) {
-          begin(job, OwnerLease.first(job, now()));
-        }
-      }
       case PROMISE -> change(job.getId(), promise -> promise.promised(order));
       case REFUSE -> {
         if (!cluster.has(StandbyMutation.A_STANDBY_GOES_ON_PROMISING)) {
@@ -89,6 +84,12 @@ final class SimulatedLeases {
   }
 
   // ---- The owner's daemon
+
+  void hold(VolumeJob standby) {
+    if (held.putIfAbsent(standby.getId(), standby) == null) {
+      begin(standby, OwnerLease.first(standby, now()));
+    }
+  }
 
   void recover() {
     held.values().forEach(standby -> begin(standby, 0));

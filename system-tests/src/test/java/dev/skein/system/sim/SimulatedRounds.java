@@ -220,6 +220,12 @@ final class SimulatedRounds {
     }
 
     private void freeze() {
+      if (!daemon.serves(job.getId())) {
+        failure = new IOException("no round from " + owner.id());
+        return;
+      } else if (StandbySettings.isStandby(job)) {
+        owner.leases().hold(job);
+      }
       frozen = owner.runningWithAny(job.getVolumesList());
       owner.writers().freeze(job.getVolumesList(), true);
       round.facts.setInstant(Times.timestamp(owner.host().wall()));

@@ -162,8 +162,7 @@ final class StandbyInvariant {
             || !cluster.connects(owner, other)
             || other.leases().promise(id).record().getRefused()
             || stored == null
-            || VolumeJobs.isFinished(stored)
-            || !stored.hasRound();
+            || VolumeJobs.isFinished(stored);
     if (isHampered || isLost) {
       withoutStandby.put(id, now);
     }

@@ -102,12 +102,13 @@ public final class VolumeJobRules {
     return job;
   }
 
-  /// Returns the id of the standby from which a move can go on, or "".
+  /// Returns the id of the standby from which a move can go on, or "". Before its first round the
+  /// owner may have no lease, and a round of a failed move would allow a failover without one.
   private String standbyOnTarget(VolumeJob.Builder move, VolumeGroup group) {
     return VolumeStandbys.of(state, group.nodeId(), group.volumes()).stream()
         .filter(standby -> standby.getTargetNodeId().equals(move.getTargetNodeId()))
         .filter(standby -> standby.getVolumesList().equals(move.getVolumesList()))
-        .filter(_ -> !move.getVerifyAll())
+        .filter(standby -> standby.hasRound() && !move.getVerifyAll())
         .map(VolumeJob::getId)
         .findFirst()
         .orElse("");

@@ -241,6 +241,15 @@ class VolumeStandbyPlannerTest {
   }
 
   @Test
+  void aMoveGivesNoStandbyItsFirstRound() throws Rejection {
+    edit(ServiceSpec.Builder::clearStandby);
+    edit(spec -> spec.getStandbyBuilder().setFailover(true));
+    var target = standby().getTargetNodeId();
+    VolumeWorld.begin(world, draft("move", VOLUME_JOB_TYPE_MOVE, target), "z", "data");
+    assertThat(job(world, "move").getStandbyId()).isEmpty();
+  }
+
+  @Test
   void anyDrainMovesAReplicaWithFailoverToItsStandby() {
     var task = world.slot("db", 1).getId();
     world.drain("z").work();

@@ -68,8 +68,6 @@ public enum JobStep {
   MOVE_IN,
   /// The source continues the guest, and the target removes its VM.
   UNDO,
-  /// See [StandbyLeases#hold].
-  LEASE,
   /// See [StandbyLeases#promise].
   PROMISE,
   /// Writes the standby's committed round into its copy, and tells which round the copy has.

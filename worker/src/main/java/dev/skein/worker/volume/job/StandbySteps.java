@@ -7,7 +7,6 @@ import static dev.skein.worker.volume.job.JobStep.COMMIT;
 import static dev.skein.worker.volume.job.JobStep.DISCARD;
 import static dev.skein.worker.volume.job.JobStep.FETCH;
 import static dev.skein.worker.volume.job.JobStep.FORGET;
-import static dev.skein.worker.volume.job.JobStep.LEASE;
 import static dev.skein.worker.volume.job.JobStep.PLACE;
 import static dev.skein.worker.volume.job.JobStep.PROMISE;
 import static dev.skein.worker.volume.job.JobStep.REFUSE;
@@ -33,10 +32,11 @@ final class StandbySteps {
     return StandbySettings.isStandby(job) && !JobStep.isDecided(job);
   }
 
-  /// The owner checks the volumes in each round. Its spool is swept when the job is gone.
+  /// The owner checks the volumes and holds its lease in each round, so [JobStep#PROMISE] precedes
+  /// the lease. Its spool is swept when the job is gone.
   static List<JobStep> ofStandby(VolumeJob job, String nodeId) {
     if (!job.getTargetNodeId().equals(nodeId)) {
-      return repeats(job) ? List.of(LEASE, SERVE) : List.of();
+      return repeats(job) ? List.of(SERVE) : List.of();
     }
     return repeats(job)
         ? List.of(PROMISE, APPLY, AWAIT_ROUND, FETCH, COMMIT)

@@ -65,7 +65,6 @@ final class VolumeStepExecutor {
       case CONTINUE -> migrator.continueGuest(job);
       case MOVE_IN -> result.setPause(Times.proto(migrator.moveIn(job)));
       case UNDO -> migrator.undo(job);
-      case LEASE -> leases.hold(order);
       case PROMISE -> leases.promise(order);
       case APPLY -> {
         return new VolumeJobEvent.Applied(standbys.apply(job));

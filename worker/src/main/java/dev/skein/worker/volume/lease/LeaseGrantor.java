@@ -1,13 +1,14 @@
 package dev.skein.worker.volume.lease;
 
 import dev.skein.host.file.ChecksummedFile;
+import dev.skein.model.Backoff;
 import dev.skein.proto.v1.PromisedLease;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.transfer.NodeTransfers;
+import dev.skein.worker.transfer.TransferStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Set;
@@ -21,7 +22,9 @@ import org.slf4j.LoggerFactory;
 /// and answers there without the lock or the disk. Thread-safe.
 final class LeaseGrantor implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeaseGrantor.class);
-  private static final Duration REDIAL = Duration.ofMillis(500);
+
+  /// The pause grows only while the owner says that it holds no lease, as before its first round.
+  private static final Backoff REDIAL = Backoff.ofMillis(500, 4_000);
 
   private final Path directory;
   private final NodeTransfers transfers;
@@ -83,6 +86,7 @@ final class LeaseGrantor implements AutoCloseable {
 
   private void keepLink(String id) {
     var request = VolumeRequest.newBuilder().setJobId(id).setLease(true).build();
+    var refusals = 0;
     for (var record = promise(id).record(); record.hasOwner(); record = promise(id).record()) {
       try (var stream = transfers.link(record.getOwner(), request)) {
         var link = new LeaseLink(stream);
@@ -92,7 +96,8 @@ final class LeaseGrantor implements AutoCloseable {
         }
       } catch (IOException e) {
         LOG.debug("standby {} has no link to its owner: {}", id, e.getMessage());
-        LockSupport.parkNanos(REDIAL.toNanos());
+        refusals = e instanceof TransferStream.Refusal ? refusals + 1 : 0;
+        LockSupport.parkNanos(REDIAL.delay(refusals - 1).toNanos());
       }
     }
     links.remove(id);

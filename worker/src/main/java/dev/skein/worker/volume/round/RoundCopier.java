@@ -9,6 +9,7 @@ import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.AbandonedRoundException;
+import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VolumeCopier;
 import dev.skein.worker.volume.standby.RoundSender;
 import dev.skein.worker.volume.standby.StandbyCopy;
@@ -30,14 +31,17 @@ public final class RoundCopier implements VolumeCopier {
 
   /// Touches neither the disk nor the network.
   public RoundCopier(
-      NodeTransfers transfers, VolumeStaging staging, Function<VolumeJob, VolumeFreezer> freezers) {
+      NodeTransfers transfers,
+      VolumeStaging staging,
+      StandbyLeases leases,
+      Function<VolumeJob, VolumeFreezer> freezers) {
     this.transfers = transfers;
-    server = new RoundServer(transfers, staging, freezers);
+    server = new RoundServer(transfers, staging, leases, freezers);
   }
 
   @Override
   public Serving serve(VolumeOrder order, Path volumes) throws IOException {
-    return server.offer(order.getJob());
+    return server.offer(order);
   }
 
   /// A failover must not wait for a dead owner, and only a virtual thread's wait for a socket can

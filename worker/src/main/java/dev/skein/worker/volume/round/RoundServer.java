@@ -4,10 +4,12 @@ import dev.skein.model.GoDuration;
 import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
+import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VolumeCopier;
 import dev.skein.worker.volume.standby.RoundSender;
 import dev.skein.worker.volume.store.StandbyDirectories;
@@ -29,10 +31,11 @@ final class RoundServer {
 
   private final NodeTransfers transfers;
   private final VolumeStaging staging;
+  private final StandbyLeases leases;
   private final Function<VolumeJob, VolumeFreezer> freezers;
 
   /// The standbys and the moves that are served, by their ids.
-  private final Map<String, VolumeJob> jobs = new HashMap<>();
+  private final Map<String, VolumeOrder> orders = new HashMap<>();
 
   /// By the ids of their standbys.
   private final Map<String, RoundSender> senders = new HashMap<>();
@@ -40,7 +43,7 @@ final class RoundServer {
   private final Map<String, Turn> turns = new HashMap<>();
 
   /// The round that is under way for a standby.
-  private record Turn(VolumeJob job, RoundSender sender, TransferStream link, Thread thread) {
+  private record Turn(VolumeOrder order, RoundSender sender, TransferStream link, Thread thread) {
     void end() {
       link.close();
       thread.interrupt();
@@ -48,14 +51,19 @@ final class RoundServer {
   }
 
   RoundServer(
-      NodeTransfers transfers, VolumeStaging staging, Function<VolumeJob, VolumeFreezer> freezers) {
+      NodeTransfers transfers,
+      VolumeStaging staging,
+      StandbyLeases leases,
+      Function<VolumeJob, VolumeFreezer> freezers) {
     this.transfers = transfers;
     this.staging = staging;
+    this.leases = leases;
     this.freezers = freezers;
   }
 
   /// Serves the job's rounds. A repeated call gives the job its new settings.
-  synchronized VolumeCopier.Serving offer(VolumeJob job) throws IOException {
+  synchronized VolumeCopier.Serving offer(VolumeOrder order) throws IOException {
+    var job = order.getJob();
     var port = transfers.serveRounds(this::serve);
     var id = StandbySettings.standbyId(job);
     if (!senders.containsKey(id)) {
@@ -63,7 +71,7 @@ final class RoundServer {
       var volumes = staging.store().directory();
       senders.put(id, new RoundSender(volumes, job.getVolumesList(), spool, transfers::wallTime));
     }
-    jobs.put(job.getId(), job);
+    orders.put(job.getId(), order);
     return new VolumeCopier.Serving() {
       @Override
       public int port() {
@@ -79,12 +87,14 @@ final class RoundServer {
 
   private synchronized void withdraw(VolumeJob job) {
     var id = StandbySettings.standbyId(job);
-    jobs.remove(job.getId());
-    if (jobs.values().stream().map(StandbySettings::standbyId).noneMatch(id::equals)) {
+    orders.remove(job.getId());
+    if (orders.values().stream()
+        .map(it -> StandbySettings.standbyId(it.getJob()))
+        .noneMatch(id::equals)) {
       senders.remove(id);
     }
     var turn = turns.get(id);
-    if (turn != null && turn.job.getId().equals(job.getId())) {
+    if (turn != null && turn.order.getJob().getId().equals(job.getId())) {
       turn.end();
     }
   }
@@ -95,7 +105,7 @@ final class RoundServer {
     try {
       var turn = begin(nodeId, request.getJobId(), link);
       try {
-        send(turn, request, in, link.output(turn.job.getBytesPerSecond()));
+        send(turn, request, in, link.output(turn.order.getJob().getBytesPerSecond()));
       } finally {
         end(turn);
       }
@@ -113,13 +123,13 @@ final class RoundServer {
   private synchronized Turn begin(String nodeId, String jobId, TransferStream link)
       throws IOException, InterruptedException {
     while (true) {
-      var job = jobs.get(jobId);
-      if (job == null || !job.getTargetNodeId().equals(nodeId)) {
+      var order = orders.get(jobId);
+      if (order == null || !order.getJob().getTargetNodeId().equals(nodeId)) {
         throw new IOException("it has no order to send these volumes to this node");
       }
-      var id = StandbySettings.standbyId(job);
+      var id = StandbySettings.standbyId(order.getJob());
       var turn =
-          new Turn(job, Objects.requireNonNull(senders.get(id)), link, Thread.currentThread());
+          new Turn(order, Objects.requireNonNull(senders.get(id)), link, Thread.currentThread());
       var earlier = turns.putIfAbsent(id, turn);
       if (earlier == null) {
         return turn;
@@ -130,14 +140,20 @@ final class RoundServer {
   }
 
   private synchronized void end(Turn turn) {
-    turns.remove(StandbySettings.standbyId(turn.job));
+    turns.remove(StandbySettings.standbyId(turn.order.getJob()));
     notifyAll();
   }
 
   private void send(Turn turn, VolumeRequest request, InputStream in, OutputStream out)
       throws IOException, InterruptedException {
-    var job = turn.job;
+    var job = turn.order.getJob();
     check(job, request);
+    if (StandbySettings.isStandby(job)) {
+      // The target has promised before it asked, so this lease needs no manager. A move takes only
+      // a
+      // standby that has had a round.
+      leases.hold(turn.order);
+    }
     if (isAtRest(job)) {
       turn.sender.serveSealed(in, out);
     } else {
@@ -188,7 +204,8 @@ final class RoundServer {
 
   /// A move keeps to the limit of its standby.
   private synchronized Duration freezeLimit(VolumeJob job) {
-    var standby = jobs.getOrDefault(StandbySettings.standbyId(job), job);
+    var order = orders.get(StandbySettings.standbyId(job));
+    var standby = order == null ? job : order.getJob();
     return Times.duration(StandbySettings.withDefaults(standby.getStandby()).getFreezeLimit());
   }
 }

@@ -181,24 +181,24 @@ class StandbySchedulingTest {
   }
 
   @Test
-  void anOwnerTakesItsLeaseBeforeItServesAndTellsEachLeaderItsPort() {
+  void anOwnerServesUntilItsStandbyEndsAndTellsEachLeaderItsPort() {
     var owned = standby("s").setSourceNodeId("here").setTargetNodeId("there");
     var serving = new Succeeded(VolumeReport.newBuilder().setPort(7).build());
-    assertThat(follow(owned)).isEqualTo("s LEASE");
+    assertThat(follow(owned)).isEqualTo("s SERVE");
     assertThat(on("s", LOST)).isEmpty();
     assertThat(reports.remove("s").getError()).isEqualTo("lost");
     assertThat(follow(owned)).isEmpty();
     assertThat(reports).isEmpty();
-    assertThat(fire("s")).isEqualTo("s LEASE");
-    assertThat(on("s", OK, serving)).isEqualTo("s SERVE");
+    assertThat(fire("s")).isEqualTo("s SERVE");
+    assertThat(on("s", serving)).isEmpty();
 
     reports.clear();
     assertThat(follow(owned)).isEmpty();
     var expected = VolumeReport.newBuilder().setJobId("s").setPhase(VOLUME_JOB_PHASE_COPYING);
     assertThat(reports.get("s")).isEqualTo(expected.setPort(7).build());
 
-    assertThat(follow(owned.setStandby(every(5)))).isEqualTo("s LEASE");
-    assertThat(on("s", OK, serving)).isEqualTo("s SERVE");
+    assertThat(follow(owned.setStandby(every(5)))).isEqualTo("s SERVE");
+    assertThat(on("s", serving)).isEmpty();
     assertThat(follow(owned.setPhase(VOLUME_JOB_PHASE_DONE))).isEqualTo("s STOP_SERVING");
     on("s", OK);
     assertThat(reports.get("s").getDone()).isTrue();

@@ -4,19 +4,21 @@ import dev.skein.host.libc.Libc;
 import dev.skein.host.libc.SystemCallException;
 import java.io.Closeable;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.nio.file.Files;
+import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 
 /// A regular file that is open for reading, with the calls that Java's channels lack. Thread-safe
 /// until it is closed.
 public final class OpenFile implements Closeable {
   private static final int O_CLOEXEC = 0x80000;
-  private static final int O_WRONLY_CREAT_EXCL = 0x1 | 0x40 | 0x80;
+  private static final int O_WRONLY_CREAT = 0x1 | 0x40;
   private static final int SEEK_DATA = 3;
   private static final int ENXIO = 6;
   private static final int WAIT_WRITE_AND_WAIT = 1 | 2 | 4;
-  private static final int FICLONE = 0x40049409;
+  private static final int FICLONERANGE = 0x4020940d;
+  private static final int RWF_NOWAIT = 8;
 
   private final int descriptor;
 
@@ -40,21 +42,32 @@ public final class OpenFile implements Closeable {
     return data == -ENXIO || data >= offset + length;
   }
 
+  /// Whether the byte at an offset can be read without waiting for the disk.
+  public boolean isCached(long offset) {
+    try (var arena = Arena.ofConfined()) {
+      var vector = arena.allocateFrom(ValueLayout.JAVA_LONG, arena.allocate(1).address(), 1);
+      return Libc.attempt("preadv2", descriptor, vector, 1, offset, RWF_NOWAIT) >= 0;
+    }
+  }
+
   /// Hands the dirty pages to the disk, and waits for it. They are clean afterwards, but need not
   /// survive a power cut.
   public void writeOut() throws SystemCallException {
     Libc.call("sync_file_range", descriptor, 0, 0, WAIT_WRITE_AND_WAIT);
   }
 
-  /// Makes a new file that shares this file's blocks. Returns false if the file system can't.
-  public boolean cloneTo(Path clone) throws IOException {
-    var target = Libc.call("open", clone, O_WRONLY_CREAT_EXCL | O_CLOEXEC, 0600);
-    var isCloned = Libc.attempt("ioctl", target, FICLONE, descriptor) == 0;
-    Libc.call("close", target);
-    if (!isCloned) {
-      Files.delete(clone);
+  /// Lets another file share a range of this file's blocks, at the same offset. That file is made
+  /// if it is missing. Returns false if the file system can't.
+  ///
+  /// @param length 0 for all up to the end
+  public boolean cloneTo(Path clone, long offset, long length) throws IOException {
+    var target = Libc.call("open", clone, O_WRONLY_CREAT | O_CLOEXEC, 0600);
+    try (var arena = Arena.ofConfined()) {
+      var range = arena.allocateFrom(ValueLayout.JAVA_LONG, descriptor, offset, length, offset);
+      return Libc.attempt("ioctl", target, FICLONERANGE, range) == 0;
+    } finally {
+      Libc.call("close", target);
     }
-    return isCloned;
   }
 
   @Override

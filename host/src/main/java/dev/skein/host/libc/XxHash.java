@@ -24,9 +24,11 @@ public final class XxHash {
   private static @Nullable MethodHandle find() {
     try {
       var library = SymbolLookup.libraryLookup("libxxhash.so.0", Arena.global());
+      // This variant gives the same checksums with the processor's widest instructions.
+      var widest = library.find("XXH3_64bits_withSeed_dispatch");
       return Linker.nativeLinker()
           .downcallHandle(
-              library.findOrThrow("XXH3_64bits_withSeed"),
+              widest.orElseGet(() -> library.findOrThrow("XXH3_64bits_withSeed")),
               FunctionDescriptor.of(JAVA_LONG, ADDRESS, JAVA_LONG, JAVA_LONG));
     } catch (IllegalArgumentException | NoSuchElementException _) {
       return null;

@@ -33,12 +33,28 @@ public final class RoundSender {
   private static final int REPEATS_MAX = 5;
 
   /// A longer live pass is repeated, because much may have changed meanwhile.
-  private static final Duration LIVE_PASS_GOAL = Duration.ofSeconds(10);
+  private static final Duration LIVE_PASS_GOAL = Duration.ofSeconds(2);
 
-  private static final Duration WRITE_OUT_GOAL = Duration.ofMillis(20);
+  private static final Duration CLONING_GOAL = Duration.ofMillis(20);
 
   /// Asking whether a freeze holds takes time from that freeze.
   private static final Duration TICK = Duration.ofMillis(50);
+
+  /// A core reads this much from memory in about a third of a second. Four cores fill the bus.
+  private static final long READ_BYTES_PER_CORE = 3L << 29;
+
+  private static final int READING_CORES_MAX = 4;
+
+  /// Tests use smaller values.
+  ///
+  /// @param settling the age at which a ctime is settled
+  /// @param readBudget how many bytes of large files a freeze reads although it could clone them
+  record Limits(Duration settling, long readBudget) {
+    static Limits standard() {
+      var cores = Math.min(Runtime.getRuntime().availableProcessors(), READING_CORES_MAX);
+      return new Limits(FileStatus.SETTLED, cores * READ_BYTES_PER_CORE);
+    }
+  }
 
   /// Keeps the tasks from writing.
   public interface Pause {
@@ -62,22 +78,21 @@ public final class RoundSender {
   private final List<String> names;
   private final Path spool;
   private final InstantSource clock;
-  private final Duration settling;
+  private final Limits limits;
 
   /// @param volumes has a directory for each of the names
   /// @param spool a directory for this standby alone, on the volumes' file system. It is made if it
   ///   is missing, and lasts from round to round. The caller deletes it when the standby ends.
   public RoundSender(Path volumes, List<String> names, Path spool, InstantSource clock) {
-    this(volumes, names, spool, clock, FileStatus.SETTLED);
+    this(volumes, names, spool, clock, Limits.standard());
   }
 
-  RoundSender(
-      Path volumes, List<String> names, Path spool, InstantSource clock, Duration settling) {
+  RoundSender(Path volumes, List<String> names, Path spool, InstantSource clock, Limits limits) {
     this.volumes = volumes;
     this.names = names;
     this.spool = spool;
     this.clock = clock;
-    this.settling = settling;
+    this.limits = limits;
   }
 
   /// Answers one [StandbyCopy#fetch], and returns when the target has read it all. A failure is
@@ -149,15 +164,16 @@ public final class RoundSender {
       receiveSums(in, index);
       if (!isInstant(scanner, index.listing(), round)) {
         Files.createDirectory(work);
-        var passes = new RoundPasses(volumes, scanner, comparer, index.listing(), work, out);
+        var clones = new FileClones(volumes, work, limits.readBudget);
+        var passes = new RoundPasses(clones, scanner, comparer, index.listing(), work, out);
         index.load(RoundSender::checkInterrupt);
         if (pause == null) {
           round.setInstant(Times.timestamp(clock.instant()));
           passes.sealed(RoundSender::checkInterrupt);
         } else {
-          repeat(LIVE_PASS_GOAL, () -> passes.live(settling, RoundSender::checkInterrupt));
+          repeat(LIVE_PASS_GOAL, () -> passes.live(limits.settling, RoundSender::checkInterrupt));
           if (!isInstant(scanner, passes.listing(), round)) {
-            freeze(passes, pause, round);
+            freeze(passes, clones, pause, round);
           }
         }
         result.setIndex(index.finish(passes.listing(), out)).setAnew(index.isAnew());
@@ -189,10 +205,11 @@ public final class RoundSender {
     return scanner.matches(listing, true, RoundSender::checkInterrupt);
   }
 
-  private void freeze(RoundPasses passes, Pause pause, StandbyRound.Builder round)
+  private void freeze(
+      RoundPasses passes, FileClones clones, Pause pause, StandbyRound.Builder round)
       throws IOException, InterruptedException {
     passes.requireRoom();
-    repeat(WRITE_OUT_GOAL, passes::writeOutBusyFiles);
+    repeat(CLONING_GOAL, () -> clones.prepare(passes.withRoom(RoundSender::checkInterrupt)));
     Frozen work =
         watch -> {
           round.setInstant(Times.timestamp(clock.instant()));

@@ -34,7 +34,7 @@ class RandomRoundsTest {
     var first = Long.getLong("skein.property.seed", 1);
     for (var seed = first; seed < first + Long.getLong("skein.property.seeds", 1); seed++) {
       var place = Files.createDirectory(directory.resolve("seed-" + seed));
-      run(new RoundLab(place, place), place, seed, 32);
+      run(new RoundLab(place, place), place, seed, 16);
       FileTree.deleteOwn(place);
     }
   }

@@ -42,6 +42,7 @@ final class RoundLab {
   RoundSender.Watch watch = () -> {};
   InstantSource clock = InstantSource.system();
   Duration settling = SETTLING;
+  long readBudget;
   boolean isSealed;
 
   int freezes;
@@ -75,7 +76,8 @@ final class RoundLab {
   }
 
   void fetch() throws Exception {
-    var sender = new RoundSender(volumes, NAMES, spool, clock, settling);
+    var sender =
+        new RoundSender(volumes, NAMES, spool, clock, new RoundSender.Limits(settling, readBudget));
     RoundSender.Pause pause =
         work -> {
           beforeFreeze.run();

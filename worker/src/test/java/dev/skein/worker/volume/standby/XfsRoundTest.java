@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.file.FileTree;
+import dev.skein.host.file.HolePuncher;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -68,15 +69,16 @@ class XfsRoundTest {
   }
 
   @Test
-  void theFreezeOnlyClonesALargeFile() throws Exception {
+  void theFreezeClonesTheLargeFilesThatItHasNoTimeToRead() throws Exception {
     var lab = new RoundLab(disk, directory);
-    var table = RoundTest.fill(lab.file("table"), 3 * MIB);
+    var table = RoundTest.fill(lab.file("table"), 9 * MIB);
     lab.round();
     lab.settling = Duration.ofHours(1);
     RoundTest.poke(table, 0);
     lab.beforeFreeze =
         () -> {
           RoundTest.poke(table, MIB);
+          HolePuncher.punch(table, 4 * MIB, 16_384);
           lab.snapshot(directory.resolve("frozen"));
         };
     lab.afterThaw =
@@ -88,6 +90,24 @@ class XfsRoundTest {
 
     assertThat(lab.round().getSentBytes()).isBetween(2 * 8192L, 3 * 8192L);
     lab.assertCopied(directory.resolve("frozen"));
+
+    lab.readBudget = 9 * MIB;
+    lab.beforeFreeze = () -> RoundTest.poke(table, 3 * MIB);
+    lab.afterThaw =
+        () -> assertThat(lab.spool.resolve("work")).isDirectoryNotContaining("glob:**/clone-*");
+    lab.round();
+    lab.assertCopied();
+
+    lab.readBudget = 0;
+    lab.beforeFreeze =
+        () -> {
+          assertThat(lab.spool.resolve("work")).isDirectoryContaining("glob:**/early-*");
+          HolePuncher.punch(table, 0, MIB);
+          Programs.output("truncate", "-s", "" + (5 * MIB + 1), table.toString());
+        };
+    lab.afterThaw = () -> {};
+    lab.round();
+    lab.assertCopied();
 
     var other = new RoundLab(disk.resolve("other"), directory.resolve("other"));
     RandomRoundsTest.run(other, directory, Long.getLong("skein.property.seed", 2), 8);

@@ -26,7 +26,7 @@ import java.util.function.Function;
 /// The owner's end of rounds. It ends each round with a verdict, without which the target commits
 /// nothing. Thread-safe.
 final class RoundServer {
-  /// Begins the reason why a round has failed during its freeze.
+  /// Begins the reason why a round has failed at the limit of its freeze.
   static final String ABANDONED = "the round was abandoned";
 
   private final NodeTransfers transfers;
@@ -197,8 +197,8 @@ final class RoundServer {
               .formatted(ABANDONED, GoDuration.format(limit.toNanos())),
           e);
     } catch (VolumeFreezer.TaskChangedException e) {
-      throw new IOException(
-          ABANDONED + ", because \"skein cp\" wrote to a volume, or " + e.getMessage(), e);
+      // This is likely when a first round meets the start of the tasks, so the next try comes soon.
+      throw new IOException("\"skein cp\" wrote to a volume, or " + e.getMessage(), e);
     }
   }
 

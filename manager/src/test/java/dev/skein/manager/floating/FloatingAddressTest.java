@@ -20,6 +20,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.FloatingSettings;
@@ -136,7 +137,7 @@ class FloatingAddressTest {
 
   @ParameterizedTest
   @CsvSource({
-    "2001:db8::1, only an IPv4 address",
+    "2001:db8::1, write one IPv4 address",
     "192.0.2.50/24, write one IPv4 address",
     "::ffff:192.0.2.50, write one IPv4 address",
     "192.0.02.50, write one IPv4 address",
@@ -156,7 +157,7 @@ class FloatingAddressTest {
   void onlyAGlobalJobOutsideStacksCanBeNamed() {
     world.create(World.replicated("web", 1)).create(aJob("s_job").putLabels(Stacks.LABEL, "s"));
 
-    assertThatThrownBy(() -> set(ADDRESS, "none")).hasMessageContaining("does not exist");
+    assertThatThrownBy(() -> set(ADDRESS, "./move.sh")).hasMessageContaining("name of a service");
     assertThatThrownBy(() -> set(ADDRESS, "web")).hasMessageContaining("mode global-job");
     assertThatThrownBy(() -> set(ADDRESS, "s_job")).hasMessageContaining("belongs to a stack");
     assertThatThrownBy(() -> set("", "web")).hasMessageContaining("needs an address");
@@ -214,6 +215,51 @@ class FloatingAddressTest {
     NODES.reversed().forEach(this::breakProxy);
 
     assertThat(ClusterFloating.holder(world.state())).isEqualTo(chosen);
+  }
+
+  @Test
+  void theAddressLeavesAStoppedDaemonBeforeItsNodeIsDown() throws Rejection {
+    floatWith("");
+    edit(
+        "n1",
+        node ->
+            node.getStatusBuilder()
+                .setState(NODE_STATE_DISCONNECTED)
+                .setSince(Times.timestamp(world.now()))
+                .setRestartUntil(Times.timestamp(world.now().plusSeconds(120))));
+
+    world.pass(ClusterFloating.RESTART_TIME.minusSeconds(1));
+    assertThat(holder()).isEqualTo("n1");
+    world.pass(Duration.ofSeconds(1));
+    assertThat(holder()).isEqualTo("n2");
+  }
+
+  @Test
+  void aJobThatIsCreatedAfterItIsNamedRunsOnlyOnTheHolder() throws Rejection {
+    floatWith("assign");
+    assertThat(problems()).singleElement().asString().contains("it does not exist");
+
+    world.create(aJob("assign")).work();
+
+    assertThat(world.state().tasksOfService(world.service("assign").getId()))
+        .extracting(Task::getNodeId)
+        .containsExactly("n1");
+  }
+
+  @Test
+  void aFormerJobRunsNowhereUntilItIsNamedAgain() throws Rejection {
+    floatWithAJob();
+    set(ADDRESS, "");
+    world.update(
+        "assign",
+        spec -> {
+          spec.getTaskTemplateBuilder().setForceUpdate(1);
+          return spec;
+        });
+    assertThat(world.work().live("assign")).isEmpty();
+
+    set(ADDRESS, "assign");
+    assertThat(runningOn()).containsExactly("n1");
   }
 
   @Test

@@ -145,14 +145,13 @@ abstract class FloatingStory extends LabStory {
               --network front --stop-grace-period 1s --process -- /usr/bin/python3 -c ?
             """,
             ECHO));
+    cli.ok(words("swarm update --floating-address ? --floating-address-job assign", ADDRESS));
     cli.ok(
         words(
-            "service create --name assign --mode global-job --process -- sh -c ?",
-            "test -z $SKEIN_FLOATING_ADDRESS || echo $SKEIN_FLOATING_ADDRESS $SKEIN_NODE_HOSTNAME"
-                + " >>"
-                + runs));
-    cli.ok(words("swarm update --floating-address ? --floating-address-job assign", ADDRESS));
+            "service create -d --name assign --mode global-job --process -- sh -c ?",
+            "echo $SKEIN_FLOATING_ADDRESS $SKEIN_NODE_HOSTNAME >>" + runs));
     var first = awaitMove("the update", null);
+    assertThat(Files.readAllLines(runs)).containsOnly(ADDRESS + " " + first.name());
 
     assertThat(first.daemon().orElseThrow().destroy()).isTrue();
     Await.soon("the daemon has stopped", () -> assertThat(first.isRunning()).isFalse());

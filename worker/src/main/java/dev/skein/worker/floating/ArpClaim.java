@@ -23,10 +23,7 @@ final class ArpClaim implements AutoCloseable {
 
   private static final int UNANSWERED_PROBES = 2;
 
-  /// A new holder announces the address once a second for this long, and then once in this time.
-  private static final int ANNOUNCE_ROUNDS = 20;
-
-  private static final int ROUNDS_PER_SECOND = 4;
+  private static final int ROUNDS_PER_ANNOUNCEMENT = 4;
 
   private final FloatingOrder order;
   private final FloatingLink link;
@@ -67,10 +64,9 @@ final class ArpClaim implements AutoCloseable {
     if (!isWon()) {
       send(0);
     } else {
-      if (roundsHeld % (roundsHeld < ANNOUNCE_ROUNDS ? ROUNDS_PER_SECOND : ANNOUNCE_ROUNDS) == 0) {
+      if (roundsHeld++ % ROUNDS_PER_ANNOUNCEMENT == 0) {
         send(address);
       }
-      roundsHeld++;
       answered = 0;
     }
     var rival = listen();

@@ -12,10 +12,11 @@ import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -24,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Follows the leader's last order for the floating address, also without managers and after a
-/// restart. It has a thread only while the cluster has an address. Thread-safe.
+/// restart. Its thread begins with the first address. Thread-safe.
 public final class NodeFloatingAddress {
   /// The kernel removes the address this long after the daemon has died.
   static final Duration LIFETIME = Duration.ofSeconds(5);
@@ -42,12 +43,7 @@ public final class NodeFloatingAddress {
   private final LongSupplier nanoTime;
   private final Runnable changed;
   private final ExecutorService thread =
-      new ThreadPoolExecutor(
-          0,
-          1,
-          0,
-          TimeUnit.SECONDS,
-          new LinkedBlockingQueue<>(),
+      Executors.newSingleThreadExecutor(
           Thread.ofPlatform().name("floating-address").daemon().factory());
   private volatile FloatingOrder wanted = FloatingOrder.getDefaultInstance();
   private volatile NodeFloating report = NodeFloating.getDefaultInstance();
@@ -76,7 +72,7 @@ public final class NodeFloatingAddress {
         lease = link == null ? null : new Lease(link.getName(), address);
       }
       wanted = stored;
-      report = describe(stored, "");
+      report = report.toBuilder().setAddress(stored.getAddress()).setHeld(lease != null).build();
     } catch (IOException | IllegalArgumentException e) {
       LOG.warn(
           "{} can't be read, so the floating address waits for the leader: {}", file, e.toString());
@@ -164,14 +160,7 @@ public final class NodeFloatingAddress {
     if (!place.equals(lease)) {
       release();
     }
-    if (link == null) {
-      while (stands(order)) {
-        renew(order, place);
-        pause(RENEW_PERIOD, () -> stands(order));
-      }
-      return;
-    }
-    try (var claim = new ArpClaim(host, order, link, nanoTime)) {
+    try (var claim = link == null ? null : new ArpClaim(host, order, link, nanoTime)) {
       var renewed = nanoTime.getAsLong() - RENEW_PERIOD.toNanos();
       while (stands(order)) {
         var age = Duration.ofNanos(nanoTime.getAsLong() - renewed);
@@ -180,33 +169,31 @@ public final class NodeFloatingAddress {
           release();
           return;
         }
-        if ((claim.isWon() || lease != null) && age.compareTo(RENEW_PERIOD) >= 0) {
-          if (!host.call(link.link()::isUp)) {
+        var mayHold = lease != null || claim == null || claim.isWon();
+        if (mayHold && age.compareTo(RENEW_PERIOD) >= 0) {
+          if (link != null && !host.call(link.link()::isUp)) {
             throw new IOException("its interface " + place.link + " is down");
           }
-          renew(order, place);
+          set(place, LIFETIME);
           renewed = nanoTime.getAsLong();
+          if (lease == null) {
+            LOG.info("this node holds the floating address {}", order.getAddress());
+            lease = place;
+            tell(order, "");
+          }
         }
-        claim.round();
+        if (claim == null) {
+          pause(RENEW_PERIOD, () -> stands(order));
+        } else {
+          claim.round();
+        }
       }
     }
   }
 
-  private void renew(FloatingOrder order, Lease place) throws IOException {
-    set(place, LIFETIME);
-    if (lease == null) {
-      LOG.info("this node holds the floating address {} on {}", order.getAddress(), place.link);
-      lease = place;
-    }
-    tell(order, "");
-  }
-
   private void set(Lease place, Duration lifetime) throws IOException {
     try (var netlink = new Netlink(host)) {
-      netlink.lease(
-          place.link,
-          place.address,
-          Math.clamp(lifetime.toSeconds(), (int) LIFETIME.toSeconds(), Integer.MAX_VALUE));
+      netlink.lease(place.link, place.address, (int) lifetime.toSeconds());
     }
   }
 
@@ -224,19 +211,12 @@ public final class NodeFloatingAddress {
   }
 
   private void tell(FloatingOrder order, String refusal) {
-    var next = describe(order, refusal);
+    var told = NodeFloating.newBuilder().setAddress(order.getAddress());
+    var next = told.setHeld(lease != null).setRefusal(refusal).build();
     if (!next.equals(report)) {
       report = next;
       changed.run();
     }
-  }
-
-  private NodeFloating describe(FloatingOrder order, String refusal) {
-    return NodeFloating.newBuilder()
-        .setAddress(order.getAddress())
-        .setHeld(lease != null)
-        .setRefusal(refusal)
-        .build();
   }
 
   private boolean stands(FloatingOrder order) {
@@ -277,7 +257,7 @@ public final class NodeFloatingAddress {
       release();
     } else if (lease != null) {
       try {
-        set(lease, Times.duration(wanted.getRestartTimeout()));
+        set(lease, Collections.max(List.of(LIFETIME, Times.duration(wanted.getRestartTimeout()))));
       } catch (IOException e) {
         LOG.warn("the floating address can't be kept during the restart: {}", e.getMessage());
       }

@@ -20,6 +20,9 @@ public final class FloatingRules {
 
   /// Checks the settings by themselves.
   public static void check(FloatingSettings settings) throws Rejection {
+    if (!settings.getJob().matches("[\\w-]{0,63}")) {
+      throw invalid("invalid floating-address-job: write the name of a service");
+    }
     var text = settings.getAddress();
     if (text.isEmpty()) {
       if (!settings.getJob().isEmpty()) {
@@ -28,10 +31,7 @@ public final class FloatingRules {
       return;
     }
     var address = NumericAddress.parse(text).orElse(null);
-    if (address != null && !(address instanceof Inet4Address)) {
-      throw invalid("invalid floating-address %s: only an IPv4 address can float", text);
-    }
-    if (address == null || !address.getHostAddress().equals(text)) {
+    if (!(address instanceof Inet4Address) || !address.getHostAddress().equals(text)) {
       throw invalid(
           "invalid floating-address \"%s\": write one IPv4 address, such as 192.168.1.50", text);
     }
@@ -60,7 +60,8 @@ public final class FloatingRules {
           settings.getAddress(), NodeNames.of(owner.get()));
     }
     var job = settings.getJob();
-    var fault = job.isEmpty() ? null : ClusterFloating.jobFault(state, job);
+    // A job that is created after it is named never runs on the other nodes.
+    var fault = state.serviceByName(job) == null ? null : ClusterFloating.jobFault(state, job);
     if (fault != null) {
       throw invalid("service \"%s\" can't be the floating-address-job: %s", job, fault);
     }

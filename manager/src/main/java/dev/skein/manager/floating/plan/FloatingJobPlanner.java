@@ -29,10 +29,12 @@ public final class FloatingJobPlanner implements Planner {
     }
     for (var id : dirty.cluster() ? state.services().keys() : dirty.services()) {
       var former = state.service(id);
-      if (former != null && former.getJobStatus().hasFloatingHolder() && !former.equals(job)) {
-        // Its run ends, since the run would otherwise spread to all nodes.
+      if (former != null
+          && former.getJobStatus().getFloatingHolder().getEpoch() != 0
+          && !former.equals(job)) {
+        // It stays tied, to no node: an update or a schedule would otherwise run it on all of them.
         var freed = former.toBuilder();
-        freed.getJobStatusBuilder().clearFloatingHolder().setWaiting(true);
+        freed.getJobStatusBuilder().setWaiting(true).getFloatingHolderBuilder().clear();
         plan.update(freed.build());
       }
     }

@@ -2,6 +2,7 @@ package dev.skein.manager.floating.plan;
 
 import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
@@ -9,11 +10,13 @@ import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteProxies;
 import dev.skein.model.NodeStates;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.FloatingHolder;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Chooses the holder of the floating address. A move breaks the visitors' connections, so the
@@ -23,16 +26,16 @@ public final class FloatingPlanner implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     var cluster = state.cluster();
-    if (cluster == null
-        || (!dirty.cluster() && dirty.nodes().isEmpty() && dirty.services().isEmpty())) {
-      return plan.build();
-    }
-    if (!ClusterFloating.settings(state).getAddress().isEmpty()) {
+    if (cluster != null && !ClusterFloating.settings(state).getAddress().isEmpty()) {
       var holder = holder(state, now);
       if (!holder.equals(cluster.getFloatingHolder())) {
         plan.update(cluster.toBuilder().setFloatingHolder(holder).build());
       }
-    } else if (cluster.hasFloatingHolder()) {
+      var node = state.node(holder.getNodeId());
+      if (node != null && NodeStates.isRestarting(node)) {
+        plan.wake(new DirtyKey.OfNode(node.getId()), restartEnd(node));
+      }
+    } else if (cluster != null && cluster.hasFloatingHolder()) {
       plan.update(cluster.toBuilder().clearFloatingHolder().build());
     }
     return plan.build();
@@ -42,7 +45,7 @@ public final class FloatingPlanner implements Planner {
     var before = ClusterFloating.holder(state);
     var next = FloatingHolder.newBuilder().setAddress(ClusterFloating.settings(state).getAddress());
     var isSameAddress = next.getAddress().equals(before.getAddress());
-    var node = choose(state, isSameAddress ? state.node(before.getNodeId()) : null);
+    var node = choose(state, isSameAddress ? state.node(before.getNodeId()) : null, now);
     if (node != null) {
       next.setNodeId(node.getId()).setNodeName(NodeNames.of(node));
     }
@@ -55,25 +58,30 @@ public final class FloatingPlanner implements Planner {
   }
 
   /// A node whose proxy fails still serves the published ports, which is better than no holder.
-  private static @Nullable Node choose(ClusterState state, @Nullable Node present) {
+  private static @Nullable Node choose(ClusterState state, @Nullable Node present, Instant now) {
     var job = ClusterFloating.job(state);
     var needs = job == null ? null : NodeRequirements.of(job);
-    var best =
+    var able =
         state.nodes().values().stream()
-            .filter(node -> mayKeep(state, node) && mayTake(node))
-            .filter(node -> needs == null || needs.refusalOf(node) == null)
-            .min(
-                Comparator.comparing((Node node) -> RouteProxies.of(state, node) != null)
-                    .thenComparing(NodeNames::of))
-            .orElse(null);
+            .filter(node -> mayKeep(state, node))
+            .filter(node -> NodeStates.isReady(node) && NodeStates.isActive(node))
+            .filter(node -> needs == null || needs.refusalOf(node) == null);
+    Predicate<Node> works = node -> RouteProxies.of(state, node) == null;
+    Comparator<Node> byName = Comparator.comparing(NodeNames::of);
     if (present == null
         || !mayKeep(state, present)
+        || (NodeStates.isRestarting(present) && !now.isBefore(restartEnd(present)))
         || (needs != null && !needs.constraintsHold(present))) {
-      return best;
+      return able.min(Comparator.comparing((Node node) -> !works.test(node)).thenComparing(byName))
+          .orElse(null);
     }
     var fault = RouteProxies.of(state, present);
     var isBroken = fault != null && !fault.isStarting();
-    return isBroken && best != null && RouteProxies.of(state, best) == null ? best : present;
+    return isBroken ? able.filter(works).min(byName).orElse(present) : present;
+  }
+
+  private static Instant restartEnd(Node node) {
+    return Times.instant(node.getStatus().getSince()).plus(ClusterFloating.RESTART_TIME);
   }
 
   /// Only a node that knows floating addresses reports on one.
@@ -84,9 +92,5 @@ public final class FloatingPlanner implements Planner {
         && !NodeStates.isDown(node)
         && !NodeRequirements.isDrained(node)
         && ClusterRoutes.serves(state, node);
-  }
-
-  private static boolean mayTake(Node node) {
-    return NodeStates.isReady(node) && NodeStates.isActive(node);
   }
 }

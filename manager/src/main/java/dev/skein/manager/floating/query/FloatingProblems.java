@@ -15,6 +15,7 @@ import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 
 /// Finds out whether visitors can't reach the floating address. Pure.
@@ -45,12 +46,9 @@ public final class FloatingProblems {
   private static String why(ClusterState state) {
     return state.nodes().values().stream()
         .filter(node -> !NodeStates.isDown(node))
-        .filter(node -> !ClusterFloating.report(state, node).getRefusal().isEmpty())
-        .map(
-            node ->
-                " Node %s can't: %s."
-                    .formatted(
-                        NodeNames.of(node), ClusterFloating.report(state, node).getRefusal()))
+        .map(node -> Map.entry(NodeNames.of(node), ClusterFloating.report(state, node)))
+        .filter(said -> !said.getValue().getRefusal().isEmpty())
+        .map(said -> " Node %s can't: %s.".formatted(said.getKey(), said.getValue().getRefusal()))
         .sorted()
         .limit(REFUSALS_SHOWN)
         .collect(Collectors.joining());
@@ -75,13 +73,11 @@ public final class FloatingProblems {
     if (run.stream().anyMatch(JobRuns::isComplete) || (!hasFailed && now.isBefore(due))) {
       return List.of();
     }
+    var outcome = hasFailed ? "failed" : "not completed";
     return problem(
         state,
         "Job %s has %s on node %s, so the floating address may lead elsewhere."
-            .formatted(
-                name,
-                hasFailed ? "failed" : "not completed",
-                ClusterFloating.holder(state).getNodeName()),
+            .formatted(name, outcome, ClusterFloating.holder(state).getNodeName()),
         "Read \"skein service logs %1$s\", and repeat it with \"skein service update --force %1$s\"."
             .formatted(name));
   }

@@ -11,6 +11,8 @@ import dev.skein.proto.v1.FloatingOrder;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -65,9 +67,10 @@ public final class FloatingFeed implements NodeFeed {
       // A restored copy of the cluster must not take the address from the original.
       var identity = cluster.getId() + cluster.getRestoration().getIndex();
       long mark = (identity.hashCode() & 0x7cff) | 0x0200;
+      var times = List.of(Defaults.restartTimeout(cluster), ClusterFloating.RESTART_TIME);
       order
           .setClaim((mark << Integer.SIZE) | Integer.toUnsignedLong(holder.getEpoch()))
-          .setRestartTimeout(Times.proto(Defaults.restartTimeout(cluster)));
+          .setRestartTimeout(Times.proto(Collections.min(times)));
     }
     return order.build();
   }

@@ -9,10 +9,15 @@ import dev.skein.proto.v1.NodeFloating;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /// The floating address, its holder and its job. Pure.
 public final class ClusterFloating {
+  /// How long the address stays with a stopped daemon at most. Its HTTP proxy and the kernel's mesh
+  /// go on, but the ports of its own proxy are closed.
+  public static final Duration RESTART_TIME = Duration.ofSeconds(30);
+
   private ClusterFloating() {}
 
   public static FloatingSettings settings(ClusterState state) {

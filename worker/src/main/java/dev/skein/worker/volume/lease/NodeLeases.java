@@ -52,8 +52,7 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
     holder.start();
   }
 
-  private static TaskFences.Supervisors supervisors(
-      ContainerRuntime containers, VmRuntime machines) {
+  static TaskFences.Supervisors supervisors(ContainerRuntime containers, VmRuntime machines) {
     return taskId -> machines.isMachine(taskId) ? machines.processes() : containers;
   }
 

@@ -189,8 +189,10 @@ final class SimulatedStandbys {
     var standbys = VolumeStandbys.all(state);
     for (var standby : standbys) {
       var instant = Times.instant(standby.getRound().getInstant());
-      // The copy of a removed owner waits for a user.
+      var target = cluster.worker(standby.getTargetNodeId());
+      // A user decides on the copy of a removed owner, and on a replica that is in a copy's way.
       if (state.node(standby.getSourceNodeId()) != null
+          && target.runningWithAny(standby.getVolumesList()).isEmpty()
           && instant.plus(AGE_MAX).isBefore(cluster.now())) {
         return VolumeJobs.describe(state, standby) + " is behind: " + standby.getMessage();
       }

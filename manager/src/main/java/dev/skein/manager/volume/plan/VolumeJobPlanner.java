@@ -332,10 +332,12 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         }
       }
       isOver |= claims.give(state, job.getClaimsList(), target, plan);
-      // A failover to one of these standbys would undo the job. Its own is needed until it is
-      // placed.
+      // A failover to one of these standbys would undo the job. Its own lasts until it is
+      // placed, or its node is lost: that node places the copy before it follows the standby's end.
       for (var standby : VolumeStandbys.of(state, job.getSourceNodeId(), job.getVolumesList())) {
-        if (isThrough(job) || !standby.getId().equals(job.getStandbyId())) {
+        if (isThrough(job)
+            || VolumeJobs.isLost(state, target)
+            || !standby.getId().equals(job.getStandbyId())) {
           var reason = "ended by " + VolumeJobs.describe(state, job);
           plan.update(VolumeStandbys.ended(state, standby, reason, now));
           isOver = true;

@@ -217,16 +217,19 @@ class VolumeStandbyPlannerTest {
   }
 
   @Test
-  void aMoveToTheStandbysNodeKeepsTheStandbyUntilItsCopyIsInPlace() throws Rejection {
+  void aMoveToTheStandbysNodeKeepsTheStandbyUntilItsCopyIsInPlaceOrItsNodeIsLost()
+      throws Rejection {
     var id = standby().getId();
     world.node(
         "a", node -> node.setDescription(node.getDescription().toBuilder().removeCapabilities(1)));
     VolumeWorld.begin(world, draft("move", VOLUME_JOB_TYPE_MOVE, "a"), "z", "data");
     assertThat(job(world, "move").getStandbyId()).isEqualTo(id);
     reach(world, "move", VOLUME_JOB_PHASE_SWITCHING);
+    assertThat(standby().getId()).isEqualTo(id);
     world.nodeState("a", NODE_STATE_DOWN).pass(Duration.ofHours(1));
     assertThat(job(world, "move").getPhase()).isEqualTo(VOLUME_JOB_PHASE_DONE);
-    assertThat(standby().getId()).isEqualTo(id);
+    // Otherwise it would be the standby of a volume that a restore brings back to its source.
+    assertThat(standbys()).isEmpty();
 
     world.nodeState("a", NODE_STATE_READY);
     VolumeWorld.report(world, "move");

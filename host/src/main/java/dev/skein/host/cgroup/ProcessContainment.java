@@ -70,6 +70,18 @@ public sealed interface ProcessContainment permits CgroupV1, CgroupV2, SessionTr
   /// Kills until the task has no process left; false when one survives for `limit`.
   default boolean killAll(String taskId, @Nullable ProcessId main, Duration limit)
       throws IOException {
-    return Polling.until(limit, () -> !kill(taskId, main));
+    return Polling.until(
+        limit,
+        () -> {
+          try {
+            return !kill(taskId, main);
+          } catch (IOException e) {
+            // runc removes a container's cgroup as soon as its processes have died.
+            if (processes(taskId, main).isEmpty()) {
+              return true;
+            }
+            throw e;
+          }
+        });
   }
 }

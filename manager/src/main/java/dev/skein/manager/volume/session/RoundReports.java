@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.session;
 
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeReport;
@@ -42,7 +43,10 @@ final class RoundReports {
     if (!round.hasInstant()) {
       round.setInstant(Times.timestamp(earliest(job, now)));
     }
-    var next = job.toBuilder().setRound(round).clearMessage();
+    var next = job.toBuilder().setRound(round);
+    if (StandbySettings.isStandby(job)) {
+      next.clearMessage();
+    }
     if (job.hasLostAt() && Times.compare(job.getLostAt(), round.getInstant()) < 0) {
       // The owner was only cut off from the leader, and may have written until its lease ran out.
       next.setLostAt(Times.timestamp(now));

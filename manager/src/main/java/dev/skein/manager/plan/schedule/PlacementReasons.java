@@ -43,6 +43,7 @@ public final class PlacementReasons {
     var home = requirements.homes(state, task.getServiceId()).get(task.getSlot());
     var service = state.service(task.getServiceId());
     if (new VolumeJobBlocks(state).reason(task, "") != null
+        || (home != null && home.canFailOver(state, task.getSlot()))
         || (service != null && !SharedNamespaces.owners(service.getSpec()).isEmpty())) {
       // No node would do, and the task's own status says why.
       return refusals;

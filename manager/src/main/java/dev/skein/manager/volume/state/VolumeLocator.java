@@ -40,10 +40,15 @@ public final class VolumeLocator {
       return VolumeGroup.name(state, node.getId(), claim, slot);
     }
 
+    /// Whether the node is lost, and the volume has a complete standby.
+    public boolean canFailOver(ClusterState state, int slot) {
+      var standby = VolumeStandbys.best(state, node.getId(), volume(state, slot));
+      return standby != null && standby.hasRound() && VolumeJobs.isLost(state, node.getId());
+    }
+
     /// Says that the replica waits for this removed node, and names the ways out.
     public String afterRemoval(ClusterState state, int slot) {
-      var standby = VolumeStandbys.best(state, node.getId(), volume(state, slot));
-      if (standby != null && standby.hasRound()) {
+      if (canFailOver(state, slot)) {
         return "%s.%d has its data in the %s, and waits until that machine joins again or \"skein volume failover %s\" starts it with its standby"
             .formatted(claim.getService(), slot, describe(state, slot), volume(state, slot));
       }

@@ -9,6 +9,7 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
+import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.query.ClusterMetrics;
@@ -192,6 +193,8 @@ class StandbyProblemsTest {
         .contains("\"skein volume failover data\" takes the standby on node b, which was 12s old");
     assertThat(problems(PROBLEM_TYPE_REPLICAS_FAILING).getFirst().getRepair())
         .contains("automatic failover is off", "skein volume failover data", "is 2m12s old");
+    // The nodes' refusals would advise a move, or a start without the data.
+    assertThat(new PlacementReasons(world.state()).refusals(world.slot("db", 1))).isEmpty();
   }
 
   @Test

@@ -75,14 +75,14 @@ final class StandbyScene implements AutoCloseable {
 
   /// Waits until the channel has a problem of the replica's volumes.
   void awaitProblem(String type) throws IOException {
-    var id = type + "/" + replica.name();
+    var id = type + "/[^/]+/" + replica.name() + ".*";
     lab.await(
         "the receiver has " + id,
         SOON,
         () ->
             receiver.arrivals().stream()
                 .flatMap(arrival -> arrival.message().getProblemsList().stream())
-                .anyMatch(problem -> problem.getId().startsWith(id)));
+                .anyMatch(problem -> problem.getId().matches(id)));
   }
 
   /// Checks that a node serves with every row that was acknowledged so far.

@@ -173,7 +173,7 @@ final class StandbyStoryTest {
     deploy("{every: 1s, freeze_limit: 1ms}");
 
     awaitOutput("volume jobs", "old; round .*freeze");
-    awaitOutput("alert ls", "standby-behind/" + VOLUME);
+    awaitOutput("alert ls", "standby-behind/[^/ ]+/" + VOLUME);
     awaitRowOf(first);
     deploy("{every: 3s}");
     Await.soon(
@@ -206,7 +206,7 @@ final class StandbyStoryTest {
     // A row's time is from just before its write, and is rounded down.
     assertThat(time(written.get(taken.size()))).isGreaterThanOrEqualTo(instant - 1);
     assertThat(time(written.getLast())).isLessThan(time(rows(second).get(taken.size())));
-    awaitOutput("alert ls", "failed-over/" + VOLUME);
+    awaitOutput("alert ls", "failed-over/[^/ ]+/" + VOLUME);
   }
 
   @Test

@@ -68,17 +68,17 @@ public record StandbyProblems(ClusterState state, Instant now) {
             ? "a standby on node %s that is %s old"
                 .formatted(status.getNode(), StandbyText.time(Times.duration(status.getAge())))
             : "no standby";
+    var owner = VolumeJobs.nodeName(state, group.nodeId());
     var cause =
-        "Volume %s on node %s has %s: %s."
-            .formatted(
-                volume, VolumeJobs.nodeName(state, group.nodeId()), has, status.getProblem());
+        "Volume %s on node %s has %s: %s.".formatted(volume, owner, has, status.getProblem());
     var repair =
         status.getJobId().isEmpty() || isLost
             ? "Make sure that another node can run the service, or run \"skein service update --standby=false %s\"."
                 .formatted(service)
             : "Mend that, and watch \"skein volume jobs %s\". If rounds need longer, raise --standby-freeze-limit or --standby-every of service %s."
                 .formatted(status.getJobId(), service);
-    return Problems.degraded(PROBLEM_TYPE_STANDBY_BEHIND, "volume", volume, cause, repair)
+    return Problems.degraded(
+            PROBLEM_TYPE_STANDBY_BEHIND, "volume", owner + "/" + volume, cause, repair)
         .setService(service);
   }
 
@@ -103,7 +103,8 @@ public record StandbyProblems(ClusterState state, Instant now) {
                 VolumeJobs.nodeName(state, job.getTargetNodeId()),
                 StandbyText.loss(job, owner));
     var repair = StandbyText.rescue(job, owner);
-    return Problems.degraded(PROBLEM_TYPE_FAILED_OVER, "volume", volume, cause, repair)
+    return Problems.degraded(
+            PROBLEM_TYPE_FAILED_OVER, "volume", owner + "/" + volume, cause, repair)
         .setService(job.getClaimsCount() == 0 ? "" : job.getClaims(0).getService())
         .setSince(job.getPhaseSince())
         .build();

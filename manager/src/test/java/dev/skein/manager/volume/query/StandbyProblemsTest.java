@@ -99,6 +99,19 @@ class StandbyProblemsTest {
   }
 
   @Test
+  void volumesOfOneNameOnTwoNodesHaveAProblemEach() {
+    VolumeWorld.join(world, "b");
+    var spec = stateful("queue", "spool");
+    spec.getModeBuilder().getReplicatedBuilder().setReplicas(2);
+    spec.getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
+    spec.getStandbyBuilder();
+    world.create(spec).work();
+    assertThat(problems(PROBLEM_TYPE_STANDBY_BEHIND))
+        .extracting(Problem::getId)
+        .contains("standby-behind/a/spool", "standby-behind/b/spool");
+  }
+
+  @Test
   void aFirstCopyIsAProblemOnlyIfItFailsOrNeverEnds() {
     addStandbyNode();
     world.pass(ofMinutes(60));
@@ -211,7 +224,8 @@ class StandbyProblemsTest {
     world.elapse(ofMinutes(59));
     assertThat(problems(PROBLEM_TYPE_FAILED_OVER))
         .singleElement()
-        .satisfies(problem -> assertThat(problem.getCausedBy()).isEmpty())
+        .returns("failed-over/a/data", Problem::getId)
+        .returns("", Problem::getCausedBy)
         .extracting(Problem::getText)
         .asString()
         .contains(

@@ -33,7 +33,7 @@ public final class HealthProber {
   /// starts when they run.
   static final int COMMANDS_MAX = 64;
 
-  /// How many failures of one probe the task's freezes can excuse.
+  /// How many failures of one probe short freezes can excuse.
   private static final int EXCUSED_MAX = 3;
 
   private static final String SHELL = "/bin/sh";
@@ -62,28 +62,31 @@ public final class HealthProber {
   }
 
   /// Probes a task's health, within its check's timeout. A failure counts only if the task was not
-  /// frozen meanwhile, or if it repeats: a standby may freeze a sick task during every probe.
+  /// frozen meanwhile, or if it repeats: a standby may freeze a sick task during every probe. A
+  /// freeze that outlasts the timeout by as much again excuses any failure.
   TaskEvent.Probed probe(WorkerTask task, TaskRuntime runtime) throws InterruptedException {
-    for (var excused = 0; ; excused++) {
+    var check = task.healthCheck();
+    if (check == null) {
+      return new TaskEvent.Probed(true, "");
+    }
+    for (var excused = 0; ; ) {
       var freeze = runtime.awaitThaw(task.id());
-      var probed = probeOnce(task, runtime);
-      if (probed.healthy()
-          || excused == EXCUSED_MAX
-          || Objects.equals(freeze, runtime.awaitThaw(task.id()))) {
+      var began = nanoTime.getAsLong();
+      var probed = probeOnce(task, runtime, check.timeout());
+      if (probed.healthy() || Objects.equals(freeze, runtime.awaitThaw(task.id()))) {
+        return probed;
+      }
+      var took = Duration.ofNanos(nanoTime.getAsLong() - began);
+      if (took.dividedBy(2).compareTo(check.timeout()) < 0 && ++excused > EXCUSED_MAX) {
         return probed;
       }
     }
   }
 
-  private TaskEvent.Probed probeOnce(WorkerTask task, TaskRuntime runtime)
+  private TaskEvent.Probed probeOnce(WorkerTask task, TaskRuntime runtime, Duration timeout)
       throws InterruptedException {
-    var check = task.healthCheck();
-    if (check == null) {
-      return new TaskEvent.Probed(true, "");
-    }
     var test = task.spec().getContainerSpec().getHealthcheck().getTestList();
     var words = test.subList(1, test.size());
-    var timeout = check.timeout();
     var inside = network(task).map(TaskAddressAndPorts::namespace).map(Namespace::new);
     var sockets = new SocketProbe(inside.orElse(Namespace.HOST), nanoTime);
     try {

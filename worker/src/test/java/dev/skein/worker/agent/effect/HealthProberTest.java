@@ -192,6 +192,26 @@ final class HealthProberTest {
   }
 
   @Test
+  void longFreezesExcuseAnyNumberOfFailures() throws Exception {
+    runtime =
+        new SimulatedRuntime() {
+          private int tries;
+
+          @Override
+          public CommandResult exec(String taskId, List<String> command, java.time.Duration limit) {
+            return new CommandResult(0, ++tries < 10, "");
+          }
+
+          @Override
+          public Object awaitThaw(String taskId) {
+            now += TimeUnit.MINUTES.toNanos(2);
+            return tries;
+          }
+        };
+    assertThat(probe("CMD", "true").healthy()).isTrue();
+  }
+
+  @Test
   void anIpv6AddressIsNamedInBrackets() throws Exception {
     var loopback = InetAddress.ofLiteral("::1");
     assumeTrue(NetworkInterface.getByInetAddress(loopback) != null, "there is no IPv6 here");

@@ -263,6 +263,7 @@ final class StandbyRoundsTest {
     b.await(standby, report -> report.getError().contains("volume wal does not exist"));
     a.staging.store().acquire(CreateVolumeRequest.newBuilder().setName("wal").build(), "t", "/d");
     b.await(standby, report -> report.getError().contains("volume wal was created anew"));
+    Files.createFile(b.volume(".standby/.stray"));
     b.follow(a);
     assertThat(b.awaitOldCopies(2, "second")).noneMatch(RetiredVolume::hasExpiresAt);
     a.follow(a);

@@ -1,14 +1,16 @@
 package dev.skein.worker.volume.job;
 
 import dev.skein.model.Backoff;
+import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.StandbyRound;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeReport;
 import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// What a job knows of its standby's rounds, by the node's steady clock.
+/// What a job knows of its standby's rounds, by the node's steady clock, and when the next one is due.
 ///
 /// @param round the latest complete round; null if there is none
 /// @param began when the fetch of that round began, which is before its instant. Null if this
@@ -38,25 +40,30 @@ record RoundHistory(
     return new RoundHistory(round, began, "", 0);
   }
 
-  Instant nextRound(Duration every) {
-    return began == null ? Instant.MIN : began.plus(every);
+  Instant nextRound(VolumeJob standby) {
+    return began == null ? Instant.MIN : began.plus(every(standby));
   }
 
   /// Returns the pause after a failure, which doubles until it is the interval.
-  Duration retryPause(Duration every) {
-    return new Backoff(RETRY_FIRST, every).delay(failures - 1);
+  Duration retryPause(VolumeJob standby, Exception cause) {
+    return cause instanceof AbandonedRoundException
+        ? every(standby)
+        : new Backoff(RETRY_FIRST, every(standby)).delay(failures - 1);
+  }
+
+  private static Duration every(VolumeJob standby) {
+    return Times.duration(StandbySettings.withDefaults(standby.getStandby()).getEvery());
   }
 
   /// Adds the round with its present age, and the error.
-  void addTo(VolumeReport.Builder report, Instant now) {
+  VolumeReport addedTo(VolumeReport bare, Instant now) {
+    var report = bare.toBuilder();
     if (round != null) {
       report.setRound(round);
       if (began != null) {
         report.setRoundAge(Times.proto(Duration.between(began, now)));
       }
     }
-    if (!error.isEmpty()) {
-      report.setError(error);
-    }
+    return (error.isEmpty() ? report : report.setError(error)).build();
   }
 }

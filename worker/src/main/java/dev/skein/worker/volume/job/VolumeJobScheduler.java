@@ -125,9 +125,9 @@ public final class VolumeJobScheduler {
 
   /// Admits the queued jobs that can go on, and returns the effects since the last call.
   private List<VolumeJobEffect> schedule(Instant now) {
-    for (var state : List.copyOf(jobs.values())) {
-      if (state.isTarget() && isTaken(state.job)) {
-        apply(state.job.getId(), new VolumeJobEvent.Displaced(), now);
+    for (var taker : List.copyOf(jobs.values())) {
+      if (taker.isTarget() && usesStandby(taker) && jobs.containsKey(taker.job.getStandbyId())) {
+        apply(taker.job.getStandbyId(), new VolumeJobEvent.Displaced(), now);
       }
     }
     // A job that has no steps is done at once, which may free a job before it in the queue.
@@ -156,9 +156,9 @@ public final class VolumeJobScheduler {
     return jobs.values().stream().filter(other -> other.job.getStandbyId().equals(standbyId));
   }
 
-  /// Returns whether the job is a standby whose copy another job uses, or may still use.
-  private boolean isTaken(VolumeJob job) {
-    return takersOf(job.getId()).anyMatch(taker -> taker.working || !hasFailed(taker.job));
+  /// Returns whether a move or a failover uses its standby's copy, or may still use it.
+  private static boolean usesStandby(VolumeJobState taker) {
+    return taker.working || !hasFailed(taker.job);
   }
 
   /// Returns whether another job keeps this job from its standby's copy. A failed failover does so
@@ -166,7 +166,7 @@ public final class VolumeJobScheduler {
   /// next failover's refusal.
   private boolean awaitsStandby(VolumeJob job) {
     if (job.getStandbyId().isEmpty()) {
-      return isTaken(job);
+      return takersOf(job.getId()).anyMatch(VolumeJobScheduler::usesStandby);
     }
     var standby = jobs.getOrDefault(job.getStandbyId(), unordered);
     return standby.stage == Stage.SUPERSEDING

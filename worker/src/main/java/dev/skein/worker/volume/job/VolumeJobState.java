@@ -113,6 +113,18 @@ final class VolumeJobState implements Cloneable {
     return job.getTargetNodeId().equals(nodeId);
   }
 
+  /// Returns whether the step copies for a move, and so is tried again while patience lasts.
+  boolean pulls(@Nullable JobStep step) {
+    return step == JobStep.PULL || (step == JobStep.FETCH && !StandbySteps.repeats(job));
+  }
+
+  /// Returns whether this version of the job shows the node's work in its phase as done.
+  boolean isShownDone(VolumeJob shown) {
+    var phase = shown.getPhaseValue();
+    return (!shown.getSourceNodeId().equals(nodeId) || shown.getSourceDoneValue() >= phase)
+        && (!shown.getTargetNodeId().equals(nodeId) || shown.getTargetDoneValue() >= phase);
+  }
+
   /// Returns the kind of slot that the present step needs.
   Slot neededSlot() {
     if (StandbySettings.isStandby(job)) {

@@ -1,9 +1,7 @@
 package dev.skein.worker.volume.job;
 
 import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.StandbyRound;
-import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
@@ -34,6 +32,9 @@ final class VolumeJobStateMachine {
   private static final Duration REPORT_PERIOD = Duration.ofMillis(500);
   private static final Duration RETRY_FIRST = Duration.ofMillis(250);
   private static final Duration RETRY_MAX = Duration.ofSeconds(5);
+
+  /// A longer round goes on without its slot, so that it holds up no other standby.
+  private static final Duration ROUND_SLOT_MAX = Duration.ofSeconds(20);
 
   /// The state after an event, and the effects to perform in their order.
   record Transition(VolumeJobState state, List<VolumeJobEffect> effects) {}
@@ -85,7 +86,7 @@ final class VolumeJobStateMachine {
     }
     if (state.report != null) {
       // A new leader knows neither the port nor the progress.
-      send(state.report.toBuilder());
+      effects.add(new VolumeJobEffect.SendReport(state.rounds.addedTo(state.report, now)));
     }
     if (StandbySteps.repeats(job)) {
       standbyOrdered(before);
@@ -152,6 +153,9 @@ final class VolumeJobStateMachine {
     } else if (state.stage == Stage.AWAITING_SLOT && admitted) {
       state.slot = state.neededSlot();
       transfer(state.patience);
+      if (state.slot == VolumeJobState.Slot.ROUND) {
+        effects.add(new VolumeJobEffect.SetTimer(state.job.getId(), state.timer, ROUND_SLOT_MAX));
+      }
     } else if (state.stage == Stage.AWAITING_SLOT) {
       say("waiting for other jobs on the node");
     }
@@ -164,7 +168,8 @@ final class VolumeJobStateMachine {
     state.result = VolumeReport.newBuilder().setDone(true).build();
     proceed(
         JobStep.of(state.job, state.nodeId).stream()
-            .filter(step -> step == JobStep.SERVE || !isShownDone(state.job)));
+            .filter(step -> step != JobStep.PROMISE || state.order.getSourcePort() != 0)
+            .filter(step -> step == JobStep.SERVE || !state.isShownDone(state.job)));
   }
 
   /// Begins the first of the steps that are left, or reports the phase as done.
@@ -185,7 +190,7 @@ final class VolumeJobStateMachine {
           succeeded(VolumeReport.newBuilder().setPort(state.port).build());
         }
       }
-      case PROMISE, AWAIT_ROUND -> awaitRound(step);
+      case AWAIT_ROUND -> awaitRound();
       case AWAIT_LEASE -> awaitTime(state.refusedAt.plus(StandbySettings.TAKEOVER_WAIT));
       case PULL, FETCH, RESTORE, BACK_UP -> {
         if (state.job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING) {
@@ -225,7 +230,7 @@ final class VolumeJobStateMachine {
   private void attempt() {
     var step = state.steps.getFirst();
     state.triedPort = state.order.getSourcePort();
-    if (pulls(step) && state.triedPort == 0) {
+    if (state.pulls(step) && state.triedPort == 0) {
       awaitSource(state.tries.problem());
     } else if (step == JobStep.RECEIVE && state.triedPort == 0) {
       // The leader limits this wait.
@@ -233,10 +238,6 @@ final class VolumeJobStateMachine {
     } else {
       start(step, Stage.RUNNING);
     }
-  }
-
-  private boolean pulls(@Nullable JobStep step) {
-    return step == JobStep.PULL || (step == JobStep.FETCH && !StandbySteps.repeats(state.job));
   }
 
   private void start(JobStep step, Stage stage) {
@@ -269,11 +270,11 @@ final class VolumeJobStateMachine {
         case VolumeJobEvent.Applied(var round) -> applied(round);
         // The last round of a move needs no freeze.
         case VolumeJobEvent.Failed(AbandonedRoundException _)
-            when pulls(state.started)
+            when state.pulls(state.started)
                 && state.job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING ->
             proceed(Stream.empty());
         case VolumeJobEvent.Failed(IOException cause)
-            when pulls(state.started) && !(cause instanceof VolumeCopier.PermanentFailure) ->
+            when state.pulls(state.started) && !(cause instanceof VolumeCopier.PermanentFailure) ->
             awaitSource(String.valueOf(cause.getMessage()));
         case VolumeJobEvent.Failed(var cause) -> fail(cause);
         case VolumeJobEvent.Aborted() -> {
@@ -360,8 +361,7 @@ final class VolumeJobStateMachine {
       send(VolumeReport.newBuilder());
       // If both nodes answered each order with their errors, the job would change for ever.
       state.report = state.isTarget() ? state.report : null;
-      var isAbandoned = cause instanceof AbandonedRoundException;
-      pause(Stage.AWAITING_RETRY, isAbandoned ? every() : state.rounds.retryPause(every()));
+      pause(Stage.AWAITING_RETRY, state.rounds.retryPause(state.job, cause));
     } else {
       finish(VolumeReport.newBuilder().setError(why).build());
     }
@@ -388,22 +388,13 @@ final class VolumeJobStateMachine {
   }
 
   /// Without the owner's port, waits for the order that brings it.
-  private void awaitRound(JobStep step) {
-    var hasPort = state.order.getSourcePort() != 0;
-    if (step == JobStep.PROMISE && hasPort) {
-      attempt();
-    } else if (step == JobStep.PROMISE) {
-      proceed(rest());
-    } else if (hasPort) {
-      awaitTime(state.rounds.nextRound(every()));
+  private void awaitRound() {
+    if (state.order.getSourcePort() != 0) {
+      awaitTime(state.rounds.nextRound(state.job));
     } else {
       say("waiting for node " + state.order.getSourceName());
       enter(Stage.IDLE);
     }
-  }
-
-  private Duration every() {
-    return Times.duration(StandbySettings.withDefaults(state.job.getStandby()).getEvery());
   }
 
   /// Ends the present step at that time, and never earlier.
@@ -428,7 +419,9 @@ final class VolumeJobStateMachine {
   }
 
   private void timerFired(long timer) {
-    if (timer == state.timer) {
+    if (timer == state.timer && state.stage == Stage.RUNNING) {
+      state.slot = null;
+    } else if (timer == state.timer) {
       endPause();
     }
   }
@@ -454,7 +447,7 @@ final class VolumeJobStateMachine {
       }
       case REPORTING -> {
         // The leader may be unable to store the result, and a new leader needs the port.
-        if (state.port != null || !isShownDone(state.order.getJob())) {
+        if (state.port != null || !state.isShownDone(state.order.getJob())) {
           finish(Objects.requireNonNull(state.report));
         } else {
           enter(Stage.IDLE);
@@ -465,12 +458,6 @@ final class VolumeJobStateMachine {
   }
 
   // ---- Reports
-
-  private boolean isShownDone(VolumeJob job) {
-    var node = state.nodeId;
-    return (!job.getSourceNodeId().equals(node) || job.getSourceDoneValue() >= job.getPhaseValue())
-        && (!job.getTargetNodeId().equals(node) || job.getTargetDoneValue() >= job.getPhaseValue());
-  }
 
   private void finish(VolumeReport result) {
     state.working = false;
@@ -500,8 +487,8 @@ final class VolumeJobStateMachine {
   }
 
   private void send(VolumeReport.Builder report) {
-    state.rounds.addTo(report, now);
-    state.report = report.setJobId(state.job.getId()).setPhase(state.job.getPhase()).build();
+    report.setJobId(state.job.getId()).setPhase(state.job.getPhase());
+    state.report = state.rounds.addedTo(report.build(), now);
     state.reportedAt = now;
     effects.add(new VolumeJobEffect.SendReport(state.report));
   }

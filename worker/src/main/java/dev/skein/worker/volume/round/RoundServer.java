@@ -38,12 +38,10 @@ final class RoundServer {
   private final Map<String, VolumeOrder> orders = new HashMap<>();
 
   /// By the ids of their standbys.
-  private final Map<String, RoundSender> senders = new HashMap<>();
-
   private final Map<String, Turn> turns = new HashMap<>();
 
   /// The round that is under way for a standby.
-  private record Turn(VolumeOrder order, RoundSender sender, TransferStream link, Thread thread) {
+  private record Turn(VolumeOrder order, TransferStream link, Thread thread) {
     void end() {
       link.close();
       thread.interrupt();
@@ -65,12 +63,6 @@ final class RoundServer {
   synchronized VolumeCopier.Serving offer(VolumeOrder order) throws IOException {
     var job = order.getJob();
     var port = transfers.serveRounds(this::serve);
-    var id = StandbySettings.standbyId(job);
-    if (!senders.containsKey(id)) {
-      var spool = staging.standbys().spool(id);
-      var volumes = staging.store().directory();
-      senders.put(id, new RoundSender(volumes, job.getVolumesList(), spool, transfers::wallTime));
-    }
     orders.put(job.getId(), order);
     return new VolumeCopier.Serving() {
       @Override
@@ -86,14 +78,8 @@ final class RoundServer {
   }
 
   private synchronized void withdraw(VolumeJob job) {
-    var id = StandbySettings.standbyId(job);
     orders.remove(job.getId());
-    if (orders.values().stream()
-        .map(it -> StandbySettings.standbyId(it.getJob()))
-        .noneMatch(id::equals)) {
-      senders.remove(id);
-    }
-    var turn = turns.get(id);
+    var turn = turns.get(StandbySettings.standbyId(job));
     if (turn != null && turn.order.getJob().getId().equals(job.getId())) {
       turn.end();
     }
@@ -127,10 +113,8 @@ final class RoundServer {
       if (order == null || !order.getJob().getTargetNodeId().equals(nodeId)) {
         throw new IOException("it has no order to send these volumes to this node");
       }
-      var id = StandbySettings.standbyId(order.getJob());
-      var turn =
-          new Turn(order, Objects.requireNonNull(senders.get(id)), link, Thread.currentThread());
-      var earlier = turns.putIfAbsent(id, turn);
+      var turn = new Turn(order, link, Thread.currentThread());
+      var earlier = turns.putIfAbsent(StandbySettings.standbyId(order.getJob()), turn);
       if (earlier == null) {
         return turn;
       }
@@ -149,15 +133,18 @@ final class RoundServer {
     var job = turn.order.getJob();
     check(job, request);
     if (StandbySettings.isStandby(job)) {
-      // The target has promised before it asked, so this lease needs no manager. A move takes only
-      // a
-      // standby that has had a round.
+      // The target has promised before it asked, so this lease needs no manager. A move takes
+      // only a standby that has had a round.
       leases.hold(turn.order);
     }
+    var spool = staging.standbys().spool(StandbySettings.standbyId(job));
+    var sender =
+        new RoundSender(
+            staging.store().directory(), job.getVolumesList(), spool, transfers::wallTime);
     if (isAtRest(job)) {
-      turn.sender.serveSealed(in, out);
+      sender.serveSealed(in, out);
     } else {
-      turn.sender.serve(in, out, work -> freeze(job, work));
+      sender.serve(in, out, work -> freeze(job, work));
     }
     // Another job may have begun to replace the volumes.
     check(job, request);

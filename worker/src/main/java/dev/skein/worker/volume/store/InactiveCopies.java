@@ -60,7 +60,7 @@ public final class InactiveCopies {
     return OldCopies.id(root.relativize(copy).toString());
   }
 
-  private static List<String> names(Path directory) throws IOException {
+  static List<String> names(Path directory) throws IOException {
     return VolumeStore.entries(directory).stream().filter(Mounts::isName).toList();
   }
 

@@ -30,7 +30,7 @@ public final class StandbyDirectories {
 
   /// Returns the ids of the standbys that this node holds.
   public List<String> ids() throws IOException {
-    return VolumeStore.entries(store.root().resolve(COPIES));
+    return InactiveCopies.names(store.root().resolve(COPIES));
   }
 
   public Path directory(String standbyId) throws IOException {
@@ -88,7 +88,7 @@ public final class StandbyDirectories {
 
   /// Makes old copies of a standby's complete copies, unless they have left.
   public void retire(VolumeJob standby, Path copies) throws IOException {
-    var names = VolumeStore.entries(copies).stream().filter(Mounts::isName).toList();
+    var names = InactiveCopies.names(copies);
     if (names.isEmpty()) {
       return;
     }

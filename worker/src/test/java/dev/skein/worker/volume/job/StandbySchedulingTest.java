@@ -17,6 +17,7 @@ import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeOrders;
+import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.volume.job.VolumeJobEvent.Aborted;
 import dev.skein.worker.volume.job.VolumeJobEvent.Applied;
@@ -214,6 +215,28 @@ class StandbySchedulingTest {
     assertThat(on("d", OK, round(1))).endsWith("d FETCH");
     assertThat(on("m", RESERVED)).isEqualTo("m PULL");
     assertThat(on("a", OK)).isEqualTo("a COMMIT, c FETCH");
+  }
+
+  @Test
+  void roundsThatHangHoldUpOtherStandbysOnlyForAWhile() {
+    follow(standby("a"), standby("b"), standby("c"));
+    assertThat(on("a", OK, round(1))).endsWith("a FETCH");
+    assertThat(on("b", OK, round(1))).endsWith("b FETCH");
+    assertThat(on("c", OK, round(1))).isEqualTo("c APPLY");
+    assertThat(fire("a")).isEqualTo("c FETCH");
+    assertThat(on("a", OK)).isEqualTo("a COMMIT");
+  }
+
+  @Test
+  void aRepeatedOrderDoesNotDelayTheFiguresOfAMove() {
+    var plainMove = standby("m").setType(VOLUME_JOB_TYPE_MOVE);
+    var progress = VolumeProgress.newBuilder().setActivity("copying");
+    follow(plainMove);
+    on("m", RESERVED, new VolumeJobEvent.Progressed(VOLUME_JOB_PHASE_COPYING, progress.build()));
+    now = now.plusSeconds(1);
+    follow(plainMove);
+    on("m", new VolumeJobEvent.Progressed(VOLUME_JOB_PHASE_COPYING, progress.setBytesDone(7).build()));
+    assertThat(reports.get("m").getProgress().getBytesDone()).isEqualTo(7);
   }
 
   @Test

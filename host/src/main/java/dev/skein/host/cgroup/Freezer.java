@@ -27,21 +27,18 @@ public record Freezer(Path control, String frozen, String thawed, Path state, St
   /// Freezes the cgroup until the result is closed, this process ends in any way, or the limit has
   /// passed, even if this process hangs.
   public Freeze begin(Duration limit) throws IOException {
+    return prepare(limit).start();
+  }
+
+  /// Does the slow part of [#begin], and freezes nothing yet. The limit counts from now.
+  public Freeze prepare(Duration limit) throws IOException {
     // The shell goes on when cat ends, which cat does at the limit or when this process dies.
     var timer = new ProcessBuilder("setsid", "timeout", limit.toMillis() / 1000.0 + "s", "cat");
     var writer =
         new ProcessBuilder("setsid", "sh", "-c", THAW, fence().toString(), thawed)
             .redirectOutput(control.toFile());
     var pipeline = ProcessBuilder.startPipeline(List.of(timer, writer));
-    var guard = pipeline.getFirst();
-    var freeze = new Freeze(this, guard, pipeline.getLast());
-    try {
-      CgroupDirectories.write(control, frozen);
-      return freeze;
-    } catch (IOException e) {
-      freeze.close();
-      throw e;
-    }
+    return new Freeze(this, pipeline.getFirst(), pipeline.getLast());
   }
 
   /// Whether a watchdog has frozen the cgroup, and marked it with an empty cgroup below it.
@@ -82,6 +79,19 @@ public record Freezer(Path control, String frozen, String thawed, Path state, St
       this.writer = writer;
       this.freezer = freezer;
       this.guard = guard;
+    }
+
+    /// Freezes the cgroup, unless this is closed. Returns this.
+    public synchronized Freeze start() throws IOException {
+      try {
+        if (!hasEnded()) {
+          CgroupDirectories.write(freezer.control, freezer.frozen);
+        }
+        return this;
+      } catch (IOException e) {
+        close();
+        throw e;
+      }
     }
 
     /// Waits until all processes are frozen; false if that does not happen soon.

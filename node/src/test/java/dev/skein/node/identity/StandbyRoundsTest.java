@@ -35,8 +35,10 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -68,6 +70,11 @@ final class StandbyRoundsTest {
     final VolumeJobExecutor executor;
     int port;
 
+    /// Runs when this node begins to send a round.
+    volatile Callable<?> onRound = () -> "";
+
+    final AtomicInteger freezes = new AtomicInteger();
+
     Node(String id) throws IOException {
       this.id = id;
       var clock = InstantSource.system();
@@ -84,13 +91,19 @@ final class StandbyRoundsTest {
               Proxy.newProxyInstance(
                   getClass().getClassLoader(),
                   new Class<?>[] {StandbyLeases.class},
-                  (_, method, _) -> leaseCalls.add(id + " " + method.getName()));
+                  (_, method, _) -> {
+                    leaseCalls.add(id + " " + method.getName());
+                    return method.getName().equals("hold") ? onRound.call() : null;
+                  });
       var rounds =
           new RoundCopier(
               lab.worker(id).transfers(),
               staging,
               leases,
-              job -> new VolumeFreezer(containers, machines, job, clock));
+              job -> {
+                freezes.incrementAndGet();
+                return new VolumeFreezer(containers, machines, job, clock);
+              });
       executor =
           new VolumeJobExecutor(
               new VolumeJobExecutor.Parts(
@@ -269,6 +282,20 @@ final class StandbyRoundsTest {
     a.follow(a);
     assertThat(Polling.until(Duration.ofSeconds(30), () -> !Files.exists(a.volume(".spool/s1"))))
         .isTrue();
+  }
+
+  @Test
+  void aRoundTakesNoInstantOfVolumesThatARestoreHasSealedSinceItBegan() throws Exception {
+    a.write("first");
+    var restore = VolumeJob.newBuilder().setId("restore").addAllVolumes(NAMES).build();
+    a.onRound =
+        () -> {
+          a.write("half restored");
+          a.staging.seal(restore);
+          return "";
+        };
+    b.await(standby("s1", a, b), report -> report.getError().contains("sealed by job restore"));
+    assertThat(a.freezes).hasValue(0);
   }
 
   @Test

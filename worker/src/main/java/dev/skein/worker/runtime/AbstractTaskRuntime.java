@@ -102,7 +102,12 @@ public abstract class AbstractTaskRuntime<T extends StartedTask> implements Task
   /// Freezes a task until the result is closed, the limit has passed, or the task is stopped or
   /// frozen anew.
   public Freezer.Freeze freeze(String taskId, Duration limit) throws IOException {
-    return find(taskId).freeze(limit);
+    return prepareFreeze(taskId, limit).start();
+  }
+
+  /// Works like [#freeze] up to [Freezer.Freeze#start].
+  public Freezer.Freeze prepareFreeze(String taskId, Duration limit) throws IOException {
+    return find(taskId).prepareFreeze(limit);
   }
 
   public ProcessContainment containment() {

@@ -85,11 +85,11 @@ public abstract class StartedTask {
     return services.containment().processes(id(), main());
   }
 
-  synchronized Freezer.Freeze freeze(Duration limit) throws IOException {
+  synchronized Freezer.Freeze prepareFreeze(Duration limit) throws IOException {
     thaw();
-    var begun = services.freezer(id()).begin(limit);
-    freeze = begun;
-    return begun;
+    var prepared = services.freezer(id()).prepare(limit);
+    freeze = prepared;
+    return prepared;
   }
 
   /// A freeze that has not ended goes on.

@@ -374,11 +374,6 @@ public final class VmRuntime implements TaskRuntime {
     return vm(taskId).fileSystems(clock).around(() -> processes.freeze(taskId, limit));
   }
 
-  /// Works like [#freeze] without the guest's help, so the disks are as after a power failure.
-  public Freezer.Freeze freezeProcess(String taskId, Duration limit) throws IOException {
-    return supervisorOf(taskId).freeze(taskId, limit);
-  }
-
   /// Returns why the guest did not flush its disks during its last freeze, or "".
   public String unflushed(String taskId) throws IOException {
     return vm(taskId).fileSystems(clock).problem();

@@ -76,7 +76,6 @@ public record VolumeFreezer(
   private @Nullable Instant freezeFor(Duration limit, Frozen work)
       throws IOException, InterruptedException {
     var freezes = new CopyOnWriteArrayList<Freezer.Freeze>();
-    Instant since = null;
     // The timer thaws the containers even if the work hangs.
     var over =
         new CompletableFuture<Boolean>()
@@ -85,11 +84,14 @@ public record VolumeFreezer(
     try {
       var before = starts();
       for (var container : running()) {
-        freezes.add(freeze(container.id(), limit));
-        since = since == null ? clock.instant() : since;
+        freezes.add(prepare(container.id(), limit));
         if (over.isDone()) {
           throw new PauseTimeoutException("thawed", limit);
         }
+      }
+      var since = freezes.isEmpty() ? null : clock.instant();
+      for (var freeze : freezes) {
+        freeze.start();
       }
       for (var freeze : freezes) {
         if (!freeze.settle()) {
@@ -121,12 +123,12 @@ public record VolumeFreezer(
 
   /// Only a backup lets a guest freeze its file systems. That takes seconds and writes to the disk,
   /// so the next round of a standby would never find it unchanged.
-  private Freezer.Freeze freeze(String id, Duration limit) throws IOException {
+  private Freezer.Freeze prepare(String id, Duration limit) throws IOException {
     if (!vms.has(id)) {
-      return containers.freeze(id, limit);
+      return containers.prepareFreeze(id, limit);
     }
     var isRound = !StandbySettings.standbyId(job).isEmpty();
-    return isRound ? vms.freezeProcess(id, limit) : vms.freeze(id, limit);
+    return isRound ? vms.processes().prepareFreeze(id, limit) : vms.freeze(id, limit);
   }
 
   private static void thaw(List<Freezer.Freeze> freezes) {

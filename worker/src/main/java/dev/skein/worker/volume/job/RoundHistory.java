@@ -10,7 +10,8 @@ import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// What a job knows of its standby's rounds, by the node's steady clock, and when the next one is due.
+/// What a job knows of its standby's rounds, by the node's steady clock, and when the next one is
+/// due.
 ///
 /// @param round the latest complete round; null if there is none
 /// @param began when the fetch of that round began, which is before its instant. Null if this

@@ -175,6 +175,8 @@ final class RoundServer {
 
   private Duration freeze(VolumeJob job, RoundSender.Frozen work)
       throws IOException, InterruptedException {
+    // A restore that has begun during the live pass may have placed only a part of its files.
+    staging.check(job);
     var limit = freezeLimit(job);
     try {
       return freezers.apply(job).whileFrozen(limit, watch -> work.run(watch::tick));

@@ -235,7 +235,9 @@ class StandbySchedulingTest {
     on("m", RESERVED, new VolumeJobEvent.Progressed(VOLUME_JOB_PHASE_COPYING, progress.build()));
     now = now.plusSeconds(1);
     follow(plainMove);
-    on("m", new VolumeJobEvent.Progressed(VOLUME_JOB_PHASE_COPYING, progress.setBytesDone(7).build()));
+    on(
+        "m",
+        new VolumeJobEvent.Progressed(VOLUME_JOB_PHASE_COPYING, progress.setBytesDone(7).build()));
     assertThat(reports.get("m").getProgress().getBytesDone()).isEqualTo(7);
   }
 

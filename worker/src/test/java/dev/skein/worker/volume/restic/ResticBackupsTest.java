@@ -270,6 +270,11 @@ class ResticBackupsTest {
     assertThat(task.exit().get().signal()).isEqualTo(Signal.KILL);
 
     writer("adopted", "adopted");
+    var prepared = containers.runtime().prepareFreeze("adopted", Duration.ofHours(1));
+    awaitWrites("adopted-b");
+    prepared.close();
+    prepared.start();
+    awaitWrites("adopted-b");
     try (var freeze = containers.runtime().freeze("adopted", Duration.ofHours(1))) {
       assertThat(freeze.settle()).isTrue();
       containers.withoutRuntime(() -> {});

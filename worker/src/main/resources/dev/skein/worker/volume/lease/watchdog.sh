@@ -41,6 +41,8 @@
     needed=false
     for lease in "$directory"/*.lease; do
       read -r deadline cgroup <"$lease" || continue
+      # A shell reads byte by byte, so a renewal can mix two deadlines into one that is earlier than both.
+      [ "$now" -lt "$deadline" ] || read -r deadline cgroup <"$lease" || continue
       if [ "$now" -lt "$deadline" ]; then
         needed=true
       elif [ -d "$cgroup" ]; then

@@ -9,6 +9,7 @@ import dev.skein.host.process.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -135,6 +136,26 @@ class WatchdogTest {
     freezer.unfence();
     freezer.thaw();
     assertThat(isFrozen()).isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void aDeadlineThatIsReadDuringItsRenewalFreezesNothing(int version) throws Exception {
+    startTask(version);
+    leaseUntil(ProcFs.uptimeMillis() + 3_600_000);
+    var lease = directory.resolve("task.lease");
+    var renewed = Files.move(lease, directory.resolve("renewed"));
+    assertThat(new ProcessBuilder("mkfifo", lease.toString()).start().waitFor()).isZero();
+    var watchdog = startWatchdog();
+
+    try (var firstRead = Files.newBufferedWriter(lease)) {
+      Files.move(renewed, lease, StandardCopyOption.ATOMIC_MOVE);
+      Files.writeString(directory.resolve("watchdog"), "0\n");
+      firstRead.write("0 " + cgroup + "\n");
+    }
+
+    await(() -> !watchdog.isAlive());
+    assertThat(freezer.isFenced()).isFalse();
   }
 
   private boolean isGuard(ProcessHandle process) {

@@ -164,7 +164,7 @@ final class TaskFences implements AutoCloseable {
       this.runtime = runtime;
       freezer = runtime.freezer(id);
       cgroup = Objects.requireNonNull(freezer.control().getParent());
-      file = Files.createDirectories(directory).resolve(id + SUFFIX);
+      file = directory.resolve(id + SUFFIX);
       gate = new TrafficGate(runtime.containment(), id);
       // Without the cgroup, the file may be from an earlier boot.
       var line = Files.exists(cgroup) && Files.exists(file) ? Files.readString(file).strip() : "";
@@ -176,6 +176,7 @@ final class TaskFences implements AutoCloseable {
       if (next > deadline) {
         // The line keeps its length and its place, so it needs no more space.
         var line = String.format(Locale.ROOT, "%20d %s\n", next, cgroup);
+        Files.createDirectories(directory);
         Files.writeString(file, line, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         deadline = next;
       }

@@ -48,7 +48,7 @@ final class StandbyStoryTest {
         db:
           image: IMAGE
           init: true
-          network_mode: host
+          network_mode: none
           environment: ["NODE={{.Node.Hostname}}"]
           command: [sh, -c, 'while echo $$NODE $$(date +%s) $$RANDOM >>/data/rows; do sleep 0.1; done']
           volumes: ["data:/data"]

@@ -8,6 +8,7 @@ import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.Defaults;
 import dev.skein.model.GoDuration;
 import dev.skein.model.Mode;
+import dev.skein.model.Networks;
 import dev.skein.model.StandbySettings;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ServiceSpec;
@@ -73,6 +74,8 @@ public final class StandbyRules {
       return "it is global, so each of its tasks belongs to its node";
     } else if (spec.getVolumeRoaming()) {
       return "a roaming replica starts on another node without its data";
+    } else if (Networks.joins(spec.getTaskTemplate(), Networks.HOST)) {
+      return "it uses the network host, where a former owner's traffic can't be stopped";
     } else if (volumes.isEmpty()) {
       return "it mounts no named volume of its node, and keeps no disk";
     }
@@ -116,6 +119,13 @@ public final class StandbyRules {
       warnings.add(
           ("the cluster has fewer than three managers, so %s can't fail over while one of them is"
                   + " down, and its tasks are frozen if that manager holds their standby")
+              .formatted(spec.getName()));
+    }
+    var cluster = state.cluster();
+    if (cluster != null && cluster.getSpec().getEncryptionConfig().getAutoLockManagers()) {
+      warnings.add(
+          ("a locked manager renews no lease, so keep %s and its standby on workers with"
+                  + " --constraint node.role==worker")
               .formatted(spec.getName()));
     }
     if (Defaults.updateOrder(spec.getUpdateConfig()) == UpdateOrder.UPDATE_ORDER_START_FIRST) {

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StandbyConfig;
+import dev.skein.state.ChangeSets;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,6 +32,7 @@ class StandbyRulesTest {
           standby { every { seconds: 30 } max_age { seconds: 5 } } | maximum age must be from 30s
           mode { global { } }                                     | it is global
           mode { replicated_job { } }                             | it is a job
+          task_template { networks { target: "host" } }           | the network host
           volume_roaming: true                                    | a roaming replica
           task_template { container_spec { mounts { type: MOUNT_TYPE_VOLUME source: "{{.Node.ID}}" } } } | another name
           task_template { container_spec { mounts { type: MOUNT_TYPE_VOLUME source: "d" volume_options { driver_config { options { key: "device" value: "/dev/sdb" } } } } } } | driver options
@@ -63,6 +65,13 @@ class StandbyRulesTest {
       world.node(name, node -> node.setManagerStatus(ManagerStatus.newBuilder().setRaftId(name)));
     }
     assertThat(StandbyRules.warnings(world.state(), spec)).isEmpty();
+    var cluster = world.state().cluster().toBuilder();
+    cluster.getSpecBuilder().getEncryptionConfigBuilder().setAutoLockManagers(true);
+    world.change(ChangeSets.update(cluster.build()));
+    assertThat(StandbyRules.warnings(world.state(), spec))
+        .singleElement()
+        .asString()
+        .contains("a locked manager");
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.skein.model;
 
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
@@ -21,6 +22,13 @@ public final class NodeStates {
   /// Whether the leader has given the node up. A disconnected node is neither ready nor down.
   public static boolean isDown(Node node) {
     return node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
+  }
+
+  /// Whether a restored swarm still waits for the node to rejoin.
+  public static boolean isUnheardSinceRestore(Cluster cluster, Node node) {
+    return cluster.hasRestoration()
+        && node.getStatus().getState() == NodeState.NODE_STATE_UNKNOWN
+        && node.getStatus().getSince().equals(cluster.getRestoration().getRestoredAt());
   }
 
   public static boolean wasShutDown(Node node) {

@@ -38,6 +38,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -83,7 +84,7 @@ final class NodeVolumes implements AutoCloseable {
                 containers,
                 runtimes.machines(),
                 transfers,
-                leader,
+                () -> Optional.ofNullable(agent).map(Agent::managers).orElse(List.of()),
                 this::send));
     var staging = staging(config, containers, runtimes.machines()::runs);
     var parts =

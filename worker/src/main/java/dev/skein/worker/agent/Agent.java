@@ -287,6 +287,11 @@ public final class Agent implements AutoCloseable {
     return link.session().map(ManagerSession::channel);
   }
 
+  /// The ways to all known managers, the likeliest leader first. They need no session.
+  public List<Channel> managers() {
+    return link.managers();
+  }
+
   /// Whether this node has a session with a manager now.
   public boolean isConnected() {
     return link.isConnected();

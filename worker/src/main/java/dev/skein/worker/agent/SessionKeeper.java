@@ -6,6 +6,7 @@ import dev.skein.proto.v1.Heartbeat;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.session.ManagerFinder;
 import dev.skein.worker.agent.session.ManagerSession;
+import io.grpc.Channel;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
@@ -78,6 +79,11 @@ final class SessionKeeper {
   /// The open session, accepted or not. Thread-safe.
   Optional<ManagerSession> session() {
     return Optional.ofNullable(session);
+  }
+
+  /// The known managers, the likeliest leader first. Thread-safe.
+  List<Channel> managers() {
+    return finder.addresses().stream().map(connector::to).toList();
   }
 
   /// Whether a manager has accepted the session. Thread-safe.

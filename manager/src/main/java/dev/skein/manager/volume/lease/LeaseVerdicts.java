@@ -1,6 +1,7 @@
 package dev.skein.manager.volume.lease;
 
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.NodeStates;
 import dev.skein.model.StandbySettings;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.RenewalRequest;
@@ -24,6 +25,12 @@ public final class LeaseVerdicts {
       return takeovers.stream().allMatch(VolumeJobs::isBeforeSwitch)
           ? LeaseVerdict.LEASE_VERDICT_WAIT
           : LeaseVerdict.LEASE_VERDICT_DEPOSED;
+    }
+    // A restored swarm lacks the failovers since its backup, whose copies may still serve.
+    var other = state.node(request.getStandbyNodeId());
+    var cluster = state.cluster();
+    if (cluster != null && other != null && NodeStates.isUnheardSinceRestore(cluster, other)) {
+      return LeaseVerdict.LEASE_VERDICT_WAIT;
     }
     var standby = state.objects(Kinds.VOLUME_JOB).get(request.getStandbyId());
     return standby != null

@@ -6,6 +6,7 @@ import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_RELEASED;
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_WAIT;
 import static dev.skein.proto.v1.NodeState.NODE_STATE_DOWN;
 import static dev.skein.proto.v1.NodeState.NODE_STATE_READY;
+import static dev.skein.proto.v1.NodeState.NODE_STATE_UNKNOWN;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -14,9 +15,12 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.LeaseVerdict;
+import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.RenewalRequest;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
@@ -37,7 +41,7 @@ class LeaseVerdictsTest {
 
   private LeaseVerdict verdictFor(String nodeId) {
     var request = RenewalRequest.newBuilder().setStandbyId(standby.getId()).addVolumes("data");
-    return LeaseVerdicts.of(world.state(), nodeId, request.build());
+    return LeaseVerdicts.of(world.state(), nodeId, request.setStandbyNodeId("a").build());
   }
 
   private String failOver() {
@@ -53,6 +57,21 @@ class LeaseVerdictsTest {
     world.update("db", spec -> spec.clearStandby()).work();
 
     assertThat(verdictFor("z")).isEqualTo(LEASE_VERDICT_RELEASED);
+  }
+
+  @Test
+  void aRestoredSwarmRenewsNothingWhileItWaitsForTheStandbysNode() {
+    var restoredAt = Times.timestamp(world.now());
+    var cluster = world.state().cluster().toBuilder();
+    cluster.getRestorationBuilder().setRestoredAt(restoredAt);
+    world.change(ChangeSets.update(cluster.build()));
+    var unheard = NodeStatus.newBuilder().setState(NODE_STATE_UNKNOWN).setSince(restoredAt);
+    world.node("a", node -> node.setStatus(unheard));
+    assertThat(verdictFor("z")).isEqualTo(LEASE_VERDICT_WAIT);
+
+    world.nodeState("a", NODE_STATE_DOWN);
+
+    assertThat(verdictFor("z")).isEqualTo(LEASE_VERDICT_GRANTED);
   }
 
   @Test

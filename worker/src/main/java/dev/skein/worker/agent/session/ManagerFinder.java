@@ -34,7 +34,7 @@ public final class ManagerFinder {
   static final int REDIRECTS_MAX = 3;
 
   private final RandomGenerator random;
-  private List<String> addresses;
+  private volatile List<String> addresses;
   private int position;
   private int failures;
   private int redirects;
@@ -62,8 +62,8 @@ public final class ManagerFinder {
     }
   }
 
-  /// The managers' addresses, the likeliest leader first.
-  List<String> addresses() {
+  /// The managers' addresses, the likeliest leader first. Thread-safe.
+  public List<String> addresses() {
     return addresses;
   }
 

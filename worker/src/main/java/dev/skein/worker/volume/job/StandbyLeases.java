@@ -9,7 +9,7 @@ import java.util.Set;
 /// what it has done outlasts the daemon. Thread-safe; calls block.
 public interface StandbyLeases {
   /// On the owner: from now on, tasks run with the standby's volumes only while the standby's node
-  /// or the leader renews the lease. Only the leader's answer to a renewal ends that.
+  /// or the leader renews the lease. Only the answer to a renewal ends that.
   void hold(VolumeOrder standby) throws IOException, InterruptedException;
 
   /// On the standby's node: renews the lease of the owner at the order's address from now on,
@@ -22,8 +22,9 @@ public interface StandbyLeases {
   /// On the standby's node: ends [#refuse], after a failover that has failed.
   void resume(String standbyId) throws IOException;
 
-  /// On the standby's node: grants no more renewals, and deletes its records of the standby.
-  void forget(String standbyId) throws IOException;
+  /// On the standby's node: releases an owner that still has the volumes, grants no more renewals,
+  /// and deletes its records of the standby. Waits for the owner for at most the time of a lease.
+  void forget(VolumeJob ended) throws IOException, InterruptedException;
 
   /// On the standby's node: withdraws the promises for all other standbys, which a restored swarm
   /// does not know. Blocks only if there are some.

@@ -71,7 +71,7 @@ final class VolumeStepExecutor {
       }
       case FETCH -> parts.rounds().pull(order, standbys.beginRound(job), progress);
       case COMMIT -> standbys.commit(job);
-      case FORGET -> leases.forget(job.getId());
+      case FORGET -> leases.forget(job);
       case SHELVE -> standbys.shelve(job);
       case REFUSE -> leases.refuse(job.getStandbyId());
       case RESUME -> leases.resume(job.getStandbyId());

@@ -2,7 +2,10 @@ package dev.skein.worker.volume.lease;
 
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.model.Backoff;
+import dev.skein.model.StandbySettings;
+import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.PromisedLease;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
@@ -13,6 +16,8 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
@@ -30,6 +35,10 @@ final class LeaseGrantor implements AutoCloseable {
   private final NodeTransfers transfers;
   private final Map<String, StandbyPromise> promises = new ConcurrentHashMap<>();
   private final Map<String, LeaseLink> links = new ConcurrentHashMap<>();
+
+  /// The ended standbys whose owners have yet to say that they hold no lease.
+  private final Map<String, CountDownLatch> releases = new ConcurrentHashMap<>();
+
   private volatile boolean closed;
 
   /// Goes on with the promises in the directory.
@@ -59,6 +68,26 @@ final class LeaseGrantor implements AutoCloseable {
     if (!Files.exists(file) || !Arrays.equals(bytes, ChecksummedFile.read(file))) {
       ChecksummedFile.write(file, bytes, true);
     }
+  }
+
+  /// Releases the owner first, who may reach no leader. An owner that has not asked for the time of
+  /// a lease does not live on this node's grants.
+  void forget(VolumeJob ended) throws IOException, InterruptedException {
+    var id = ended.getId();
+    if (promise(id).releases(ended)) {
+      var released = new CountDownLatch(1);
+      releases.put(id, released);
+      try {
+        var _ = released.await(StandbySettings.LEASE.toMillis(), TimeUnit.MILLISECONDS);
+      } finally {
+        releases.remove(id);
+      }
+    }
+    change(id, _ -> StandbyPromise.NONE);
+  }
+
+  private LeaseVerdict verdict(String id) {
+    return releases.containsKey(id) ? LeaseVerdict.LEASE_VERDICT_RELEASED : promise(id).verdict();
   }
 
   void retain(Set<String> ids) {
@@ -92,11 +121,15 @@ final class LeaseGrantor implements AutoCloseable {
         var link = new LeaseLink(stream);
         links.put(id, link);
         while (promise(id).record().getOwner().equals(record.getOwner())) {
-          link.answerNext(() -> promise(id).verdict());
+          link.answerNext(() -> verdict(id));
         }
       } catch (IOException e) {
         LOG.debug("standby {} has no link to its owner: {}", id, e.getMessage());
         refusals = e instanceof TransferStream.Refusal ? refusals + 1 : 0;
+        var release = releases.get(id);
+        if (refusals > 0 && release != null) {
+          release.countDown();
+        }
         LockSupport.parkNanos(REDIAL.delay(refusals - 1).toNanos());
       }
     }

@@ -13,10 +13,11 @@ import dev.skein.proto.v1.VolumeLeasesGrpc;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeRequest;
-import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.volume.store.VolumeStore;
+import io.grpc.Channel;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -28,9 +29,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,7 +47,7 @@ final class LeaseHolder implements AutoCloseable {
   private final Path directory;
   private final VolumeStore store;
   private final NodeTransfers transfers;
-  private final LeaderCalls leader;
+  private final Supplier<List<Channel>> managers;
   private final Consumer<VolumeReport> reports;
   private final TaskFences fences;
   private final Map<String, Lease> leases = new ConcurrentHashMap<>();
@@ -77,7 +80,7 @@ final class LeaseHolder implements AutoCloseable {
     this.directory = directory;
     store = parts.containers().volumes();
     transfers = parts.transfers();
-    leader = parts.leader();
+    managers = parts.managers();
     reports = parts.reports();
     fences = new TaskFences(parts.daemonId(), runtimes, this::thawed);
     for (var record :
@@ -107,9 +110,9 @@ final class LeaseHolder implements AutoCloseable {
     var job = order.getJob();
     transfers.serveLeases(this::serve);
     if (!leases.containsKey(job.getId())) {
-      var record = HeldLease.newBuilder();
-      record.getRequestBuilder().setStandbyId(job.getId()).addAllVolumes(job.getVolumesList());
-      record.getStandbyBuilder().setNodeId(job.getTargetNodeId()).setName(order.getTargetName());
+      var record = HeldLease.newBuilder().setStandbyName(order.getTargetName());
+      var request = record.getRequestBuilder().setStandbyId(job.getId());
+      request.setStandbyNodeId(job.getTargetNodeId()).addAllVolumes(job.getVolumesList());
       var file = Files.createDirectories(directory).resolve(job.getId());
       ChecksummedFile.write(file, record.build().toByteArray(), true);
       leases.put(job.getId(), new Lease(record.build(), OwnerLease.first(job, now())));
@@ -151,7 +154,7 @@ final class LeaseHolder implements AutoCloseable {
 
   private static String why(Lease lease) {
     return "neither node %s, which has the standby of volume %s, nor the leader renewed its lease"
-        .formatted(lease.record.getStandby().getName(), String.join(", ", lease.volumes()));
+        .formatted(lease.record.getStandbyName(), String.join(", ", lease.volumes()));
   }
 
   /// The leader can't be told earlier: it would have renewed the lease.
@@ -230,7 +233,7 @@ final class LeaseHolder implements AutoCloseable {
     for (var effect : closed ? List.<OwnerLease.Effect>of() : event.apply(lease.machine)) {
       switch (effect) {
         case OwnerLease.AskStandby(var sentAt) -> askStandby(lease, sentAt);
-        case OwnerLease.AskLeader(var sentAt) -> beside(lease, () -> askLeader(lease, sentAt));
+        case OwnerLease.AskLeader(var sentAt) -> askLeader(lease, sentAt, managers.get());
         case OwnerLease.Extend _ -> tryEnforce();
         case OwnerLease.Kill _ -> beside(lease, () -> kill(lease.volumes()));
         case OwnerLease.Release _ -> release(lease);
@@ -244,7 +247,7 @@ final class LeaseHolder implements AutoCloseable {
         () -> {
           try {
             work.run();
-          } catch (IOException e) {
+          } catch (IOException | StatusRuntimeException e) {
             LOG.debug("the lease of standby {}: {}", lease.id(), e.getMessage());
           }
         };
@@ -257,10 +260,26 @@ final class LeaseHolder implements AutoCloseable {
     }
   }
 
-  private void askLeader(Lease lease, long sentAt) throws IOException {
-    var request = lease.record.getRequest();
-    var answer = leader.ask(VolumeLeasesGrpc::newBlockingStub, stub -> stub.renew(request));
-    feed(lease, machine -> machine.leaderAnswered(sentAt, answer.getVerdict()));
+  /// Asks one manager after another until one answers, because the session may take longer than a
+  /// lease to find a new leader. Only the leader answers.
+  private void askLeader(Lease lease, long sentAt, List<Channel> known) {
+    var isAnswered = new AtomicBoolean();
+    IoRunnable inTurn =
+        () -> {
+          for (var i = 0; i < known.size() && !isAnswered.get(); i++) {
+            var manager = known.get(i);
+            beside(lease, () -> askManager(lease, sentAt, manager, isAnswered));
+            LockSupport.parkNanos(OwnerLease.PATIENCE.toNanos());
+          }
+        };
+    beside(lease, inTurn);
+  }
+
+  private void askManager(Lease lease, long sentAt, Channel manager, AtomicBoolean isAnswered) {
+    var stub = VolumeLeasesGrpc.newBlockingStub(manager).withDeadlineAfter(StandbySettings.LEASE);
+    var verdict = stub.renew(lease.record.getRequest()).getVerdict();
+    isAnswered.set(true);
+    feed(lease, machine -> machine.leaderAnswered(sentAt, verdict));
   }
 
   /// The record goes last, so that a crash leaves no task with a deadline that nobody moves.
@@ -276,7 +295,7 @@ final class LeaseHolder implements AutoCloseable {
   private void serve(String nodeId, VolumeRequest request, TransferStream stream)
       throws IOException {
     var lease = leases.get(request.getJobId());
-    if (lease == null || !lease.record.getStandby().getNodeId().equals(nodeId)) {
+    if (lease == null || !lease.record.getRequest().getStandbyNodeId().equals(nodeId)) {
       stream.end("it holds no lease for this standby");
       return;
     }

@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.function.Supplier;
 
 /// The connection on which an owner asks the standby's node for its lease. A request is the time of
-/// its sending, as 8 bytes. The answer repeats them, and adds a byte that is 1 for a grant.
+/// its sending, as 8 bytes. The answer repeats them, and adds the verdict's number as a byte.
 final class LeaseLink implements AutoCloseable {
   /// A new connection is faster than TCP's growing pauses after a partition.
   private static final Duration SILENCE = Duration.ofSeconds(3);
@@ -36,16 +36,15 @@ final class LeaseLink implements AutoCloseable {
   }
 
   Answer awaitAnswer() throws IOException {
-    return new Answer(
-        in.readLong(),
-        in.readBoolean() ? LeaseVerdict.LEASE_VERDICT_GRANTED : LeaseVerdict.LEASE_VERDICT_WAIT);
+    var sentAt = in.readLong();
+    var verdict = LeaseVerdict.forNumber(in.readByte());
+    return new Answer(sentAt, verdict == null ? LeaseVerdict.LEASE_VERDICT_WAIT : verdict);
   }
 
   /// Waits for a request, and only then asks for the verdict.
   void answerNext(Supplier<LeaseVerdict> verdict) throws IOException {
     var answer = ByteBuffer.allocate(Long.BYTES + 1).putLong(in.readLong());
-    var isGranted = verdict.get() == LeaseVerdict.LEASE_VERDICT_GRANTED;
-    stream.sendAtOnce(answer.put((byte) (isGranted ? 1 : 0)).array());
+    stream.sendAtOnce(answer.put((byte) verdict.get().getNumber()).array());
   }
 
   @Override

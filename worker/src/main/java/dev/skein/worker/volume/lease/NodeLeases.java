@@ -3,15 +3,17 @@ package dev.skein.worker.volume.lease;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeReport;
-import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.vm.VmRuntime;
 import dev.skein.worker.volume.job.StandbyLeases;
+import io.grpc.Channel;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,6 +32,7 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
   /// What the leases use.
   ///
   /// @param directory the worker's
+  /// @param managers the likeliest leader first; must not block
   /// @param reports tells the leader, if there is one; must not block
   public record Parts(
       Path directory,
@@ -37,7 +40,7 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
       ContainerRuntime containers,
       VmRuntime machines,
       NodeTransfers transfers,
-      LeaderCalls leader,
+      Supplier<List<Channel>> managers,
       Consumer<VolumeReport> reports) {}
 
   /// Goes on at once with the leases of an earlier daemon. That needs neither a manager nor the
@@ -93,8 +96,8 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
   }
 
   @Override
-  public void forget(String standbyId) throws IOException {
-    grantor.change(standbyId, _ -> StandbyPromise.NONE);
+  public void forget(VolumeJob ended) throws IOException, InterruptedException {
+    grantor.forget(ended);
   }
 
   @Override

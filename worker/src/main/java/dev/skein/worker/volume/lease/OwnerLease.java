@@ -93,7 +93,7 @@ public final class OwnerLease {
     return List.of(new AskLeader(now));
   }
 
-  /// The standby's node can only grant or not. An answer to a request that was never sent is
+  /// The standby's node can't depose the owner. An answer to a request that was never sent is
   /// ignored.
   public List<Effect> standbyAnswered(long sentAt, LeaseVerdict verdict, long now) {
     if (released || sentAt > askedAt) {
@@ -101,6 +101,8 @@ public final class OwnerLease {
     }
     if (verdict == LeaseVerdict.LEASE_VERDICT_GRANTED) {
       return granted(sentAt);
+    } else if (verdict == LeaseVerdict.LEASE_VERDICT_RELEASED && !deposed) {
+      return release();
     }
     return open && sentAt == askedAt ? askLeader(now) : List.of();
   }
@@ -112,12 +114,14 @@ public final class OwnerLease {
     return switch (verdict) {
       case LEASE_VERDICT_GRANTED -> granted(sentAt);
       case LEASE_VERDICT_DEPOSED -> depose();
-      case LEASE_VERDICT_RELEASED -> {
-        released = true;
-        yield List.of(new Release());
-      }
+      case LEASE_VERDICT_RELEASED -> release();
       case LEASE_VERDICT_WAIT, LEASE_VERDICT_UNSPECIFIED, UNRECOGNIZED -> List.of();
     };
+  }
+
+  private List<Effect> release() {
+    released = true;
+    return List.of(new Release());
   }
 
   /// Ends the lease for good. The owner then asks only for its release.

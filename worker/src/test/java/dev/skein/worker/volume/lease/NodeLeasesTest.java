@@ -24,6 +24,7 @@ import dev.skein.worker.transfer.PeerTls;
 import dev.skein.worker.transfer.SelfSignedTls;
 import dev.skein.worker.transfer.TransferConfig;
 import dev.skein.worker.vm.VmRuntime;
+import io.grpc.Channel;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -36,6 +37,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
@@ -61,7 +63,7 @@ class NodeLeasesTest {
   private final List<AutoCloseable> open = new ArrayList<>();
   private final VolumeOrder.Builder order = VolumeOrder.newBuilder();
   private NodeTransfers ownerPort;
-  private LeaderCalls leader;
+  private final List<Channel> managers = new CopyOnWriteArrayList<>();
   private volatile LeaseVerdict verdict = LEASE_VERDICT_WAIT;
 
   @BeforeAll
@@ -79,22 +81,26 @@ class NodeLeasesTest {
 
   @BeforeEach
   void connect() throws IOException {
-    var service =
+    addManager(
         new VolumeLeasesGrpc.VolumeLeasesImplBase() {
           @Override
           public void renew(RenewalRequest request, StreamObserver<RenewalAnswer> caller) {
             caller.onNext(RenewalAnswer.newBuilder().setVerdict(verdict).build());
             caller.onCompleted();
           }
-        };
-    var server = new InProcessGrpcServer(List.of(service));
-    open.add(server);
-    leader = new LeaderCalls(() -> Optional.of(server.channel()));
+        });
     ownerPort = transfers("w2");
     order.setSourceAddr("127.0.0.1").setTargetName("w2");
     order.setSourcePort(ownerPort.serveRounds((_, _, link) -> link.end("")));
     var job = order.getJobBuilder().setId("standby").addVolumes("data");
     job.setSourceNodeId("w1").setTargetNodeId("w2").getRoundBuilder().setNumber(1);
+  }
+
+  /// The new manager is the first that the owner asks.
+  private void addManager(VolumeLeasesGrpc.VolumeLeasesImplBase service) throws IOException {
+    var server = new InProcessGrpcServer(List.of(service));
+    open.add(server);
+    managers.addFirst(server.channel());
   }
 
   @AfterEach
@@ -121,7 +127,7 @@ class NodeLeasesTest {
     var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     // At this rate, a renewal that waited for its turn would never arrive.
     var config = new TransferConfig(address, 1, secured, InstantSource.system(), System::nanoTime);
-    var transfers = new NodeTransfers(config, directory, leader);
+    var transfers = new NodeTransfers(config, directory, new LeaderCalls(Optional::empty));
     open.add(transfers);
     return transfers;
   }
@@ -130,7 +136,13 @@ class NodeLeasesTest {
     var owner =
         new NodeLeases(
             new NodeLeases.Parts(
-                directory, lab.daemonId, lab.runtime(), machines(), ownerPort, leader, _ -> {}));
+                directory,
+                lab.daemonId,
+                lab.runtime(),
+                machines(),
+                ownerPort,
+                () -> managers,
+                _ -> {}));
     open.add(owner);
     return owner;
   }
@@ -180,6 +192,34 @@ class NodeLeasesTest {
 
     verdict = LEASE_VERDICT_RELEASED;
     await(() -> !Files.exists(directory.resolve("leases/held/standby")));
+  }
+
+  @Test
+  void anotherManagerAnswersForASilentLeader() throws Exception {
+    addManager(
+        new VolumeLeasesGrpc.VolumeLeasesImplBase() {
+          @Override
+          public void renew(RenewalRequest request, StreamObserver<RenewalAnswer> caller) {}
+        });
+    verdict = LEASE_VERDICT_RELEASED;
+
+    startOwner().hold(order.build());
+
+    await(() -> !Files.exists(directory.resolve("leases/held/standby")));
+  }
+
+  @Test
+  void theEndOfAStandbyReleasesTheOwnerWithoutAManager() throws Exception {
+    managers.clear();
+    startOwner().hold(order.build());
+    var grantor = startGrantor();
+    grantor.change("standby", promise -> promise.promised(order.build()));
+    order.getJobBuilder().getKeepOldBuilder().setSeconds(1);
+
+    grantor.forget(order.getJob());
+
+    await(() -> !Files.exists(directory.resolve("leases/held/standby")));
+    assertThat(directory.resolve("w2")).isEmptyDirectory();
   }
 
   @Test

@@ -92,12 +92,27 @@ class OwnerLeaseTest {
   }
 
   @Test
-  void theStandbyCanNeitherInventARequestNorEndTheLease() {
+  void theStandbyCanNeitherInventARequestNorDeposeTheOwner() {
     lease.renew(1000);
 
     assertThat(lease.standbyAnswered(1001, LEASE_VERDICT_GRANTED, 2000)).isEmpty();
-    assertThat(lease.standbyAnswered(1000, LEASE_VERDICT_RELEASED, 2000))
+    assertThat(lease.standbyAnswered(1000, LEASE_VERDICT_DEPOSED, 2000))
         .containsExactly(new AskLeader(2000));
+  }
+
+  @Test
+  void theStandbysNodeReleasesOnlyAnOwnerThatCanHaveNoSuccessor() {
+    var promise = StandbyPromise.NONE.promised(VolumeOrder.getDefaultInstance());
+    var ended = VolumeJob.newBuilder();
+    assertThat(promise.releases(ended.build())).isFalse();
+    ended.getKeepOldBuilder().setSeconds(1);
+    assertThat(promise.releases(ended.build())).isTrue();
+    assertThat(promise.refused().releases(ended.build())).isFalse();
+
+    lease.renew(1000);
+    lease.depose();
+    assertThat(lease.standbyAnswered(1000, LEASE_VERDICT_RELEASED, 1100))
+        .noneMatch(Release.class::isInstance);
   }
 
   @Test

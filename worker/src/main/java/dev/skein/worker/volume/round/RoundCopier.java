@@ -21,11 +21,18 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
 /// Serves and fetches the rounds of standbys. A pull fetches one round into a standby's directory.
 public final class RoundCopier implements VolumeCopier {
+  /// Comparing terabytes that have not changed sends nothing for hours.
+  private static final int STALL_HOURS = 12;
+
   private final NodeTransfers transfers;
   private final RoundServer server;
 
@@ -59,7 +66,10 @@ public final class RoundCopier implements VolumeCopier {
     try (var reader = Executors.newSingleThreadExecutor()) {
       try {
         var opened = link.get();
-        return reader.submit(() -> fetch(order.getJob(), directory, opened, progress)).get();
+        var arrived = new AtomicBoolean();
+        var watched = progress.andThen(_ -> arrived.set(true));
+        return await(
+            reader.submit(() -> fetch(order.getJob(), directory, opened, watched)), arrived);
       } finally {
         link.cancel(false);
         var _ = link.thenAccept(TransferStream::close);
@@ -68,6 +78,19 @@ public final class RoundCopier implements VolumeCopier {
     } catch (ExecutionException e) {
       throw failure(order, Objects.requireNonNull(e.getCause()));
     }
+  }
+
+  private static long await(Future<Long> fetch, AtomicBoolean arrived)
+      throws ExecutionException, InterruptedException {
+    do {
+      try {
+        return fetch.get(STALL_HOURS, TimeUnit.HOURS);
+      } catch (TimeoutException _) {
+        // A round may take as long as it likes while its data arrives.
+      }
+    } while (arrived.getAndSet(false));
+    var stall = "no data for %d hours, probably because a disk hangs".formatted(STALL_HOURS);
+    throw new ExecutionException(new IOException(stall));
   }
 
   private void connect(

@@ -29,6 +29,9 @@ final class RoundServer {
   /// Begins the reason why a round has failed at the limit of its freeze.
   static final String ABANDONED = "the round was abandoned";
 
+  /// How long a round waits for the end of the round before it.
+  private static final int TURN_SECONDS = 60;
+
   private final NodeTransfers transfers;
   private final VolumeStaging staging;
   private final StandbyLeases leases;
@@ -108,7 +111,7 @@ final class RoundServer {
   /// The target fetches one round at a time, so it has given up an earlier round.
   private synchronized Turn begin(String nodeId, String jobId, TransferStream link)
       throws IOException, InterruptedException {
-    while (true) {
+    for (var waits = 0; waits < TURN_SECONDS; waits++) {
       var order = orders.get(jobId);
       if (order == null || !order.getJob().getTargetNodeId().equals(nodeId)) {
         throw new IOException("it has no order to send these volumes to this node");
@@ -119,8 +122,9 @@ final class RoundServer {
         return turn;
       }
       earlier.end();
-      wait();
+      wait(Duration.ofSeconds(1).toMillis());
     }
+    throw new IOException("an earlier round does not end, probably because the owner's disk hangs");
   }
 
   private synchronized void end(Turn turn) {

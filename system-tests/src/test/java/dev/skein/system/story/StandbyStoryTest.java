@@ -172,7 +172,7 @@ final class StandbyStoryTest {
 
     deploy("{every: 1s, freeze_limit: 1ms}");
 
-    awaitOutput("volume jobs", "old; round .*freeze");
+    awaitOutput("volume jobs", "old; round .*abandoned");
     awaitOutput("alert ls", "standby-behind/[^/ ]+/" + VOLUME);
     awaitRowOf(first);
     deploy("{every: 3s}");
@@ -233,5 +233,15 @@ final class StandbyStoryTest {
     assertThat(rows(first).subList(0, written.size())).isEqualTo(written);
     skein("node update --availability active " + second);
     awaitStandby(first, second);
+  }
+
+  @Test
+  @Order(7)
+  void removingTheStackEndsItsTaskAndKeepsTheData() throws Exception {
+    skein("stack rm shop");
+
+    Await.soon("no task is left", () -> assertThat(lab.list("/tasks")).isEmpty());
+    assertThat(rows(first)).isNotEmpty();
+    awaitOutput("volume jobs", "standby .*%s +%s +done".formatted(first, second));
   }
 }

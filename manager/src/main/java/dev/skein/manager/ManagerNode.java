@@ -202,6 +202,7 @@ public final class ManagerNode implements AutoCloseable {
             logs,
             stats,
             leaderAbsence::isLong);
+    problems.useProgress(dispatcher::volumeProgress);
     var questions = new VolumeQueries(dispatcher::send, ids);
     var execs = new ExecBroker(store::state, dispatcher::send, new CopyNodeSelector(questions));
     var upgrades =

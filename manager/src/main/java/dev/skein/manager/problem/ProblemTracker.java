@@ -9,6 +9,7 @@ import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
@@ -50,6 +51,7 @@ public final class ProblemTracker extends LeaderThread {
   private final InstantSource clock;
   private final LongSupplier nanoTime;
   private Supplier<RouteAnswers> answers = () -> RouteAnswers.NONE;
+  private Supplier<Map<String, VolumeProgress>> progress = Map::of;
 
   /// Null until the first look of a leadership.
   private @Nullable Look last;
@@ -82,6 +84,11 @@ public final class ProblemTracker extends LeaderThread {
   /// Sets the source of the routes' latest answers.
   public synchronized void useAnswers(Supplier<RouteAnswers> source) {
     answers = source;
+  }
+
+  /// Sets the source of the progress of the jobs on volumes.
+  public synchronized void useProgress(Supplier<Map<String, VolumeProgress>> source) {
+    progress = source;
   }
 
   /// Returns the latest list, which is a few seconds old at most. It is cheap. Only for the leader.
@@ -157,7 +164,8 @@ public final class ProblemTracker extends LeaderThread {
     var start = nanoTime.getAsLong();
     var first = before == null ? start : before.firstNanos;
     var seen =
-        new Observation(store.state(), stats.get(), peers.get(), answers.get(), clock.instant());
+        new Observation(
+            store.state(), stats.get(), peers.get(), answers.get(), progress, clock.instant());
     var wasSettled = before != null && before.isSettled;
     var isSettled = wasSettled || hasHeardAll(seen, Duration.ofNanos(start - first));
     var stored = wasSettled ? List.<Problem>of() : ProblemRecords.stored(seen.state());

@@ -4,28 +4,32 @@ import dev.skein.manager.route.state.RouteAnswers;
 import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.PeerStatus;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /// All from which the leader derives the problems.
 ///
 /// @param stats the nodes' fresh reports, by node id
 /// @param peers the members of the Raft group
+/// @param progress of the jobs on volumes, by their ids; may block for a second
 public record Observation(
     ClusterState state,
     Map<String, NodeStats> stats,
     List<PeerStatus> peers,
     RouteAnswers answers,
+    Supplier<Map<String, VolumeProgress>> progress,
     Instant now) {
 
-  /// An observation without counts of the routes' answers.
+  /// An observation without counts of the routes' answers, and without the jobs' progress.
   public Observation(
       ClusterState state, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
-    this(state, stats, peers, RouteAnswers.NONE, now);
+    this(state, stats, peers, RouteAnswers.NONE, Map::of, now);
   }
 
   public boolean leads(Node node) {

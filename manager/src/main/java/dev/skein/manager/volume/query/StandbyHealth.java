@@ -9,11 +9,14 @@ import dev.skein.model.StandbyText;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.StandbyStatus;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Map;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Judges the standbys of volumes, for listings and problems. Made for one state; owned by one
@@ -22,15 +25,18 @@ public final class StandbyHealth {
   /// Covers a repeated round, a late report, and the nodes' work after a move or a failover.
   private static final Duration SLACK = Duration.ofSeconds(30);
 
-  /// A first copy that reports no error needs attention only after this time.
+  /// A first copy that receives nothing and reports no error needs attention only after this time.
   private static final Duration FIRST_COPY_MAX = Duration.ofHours(1);
 
   private final ClusterState state;
+  private final Supplier<Map<String, VolumeProgress>> progress;
   private final Instant now;
   private @Nullable StandbyTargets targets;
 
-  public StandbyHealth(ClusterState state, Instant now) {
+  public StandbyHealth(
+      ClusterState state, Supplier<Map<String, VolumeProgress>> progress, Instant now) {
     this.state = state;
+    this.progress = progress;
     this.now = now;
   }
 
@@ -77,9 +83,14 @@ public final class StandbyHealth {
       if (running.compareTo(error.isEmpty() ? FIRST_COPY_MAX : SLACK) <= 0) {
         return "";
       }
-      return error.isEmpty()
-          ? "its first copy has not ended in " + StandbyText.time(running)
-          : "its first copy has failed: " + error;
+      if (!error.isEmpty()) {
+        return "its first copy has failed: " + error;
+      }
+      // A stream that falls silent fails, so one with bytes is getting on.
+      var told = progress.get().get(job.getId());
+      return told != null && told.getBytesDone() > 0
+          ? ""
+          : "its first copy has not ended in " + StandbyText.time(running);
     }
     var every = Times.duration(job.getStandby().getEvery());
     // The second round sends all that has changed during the long first one.

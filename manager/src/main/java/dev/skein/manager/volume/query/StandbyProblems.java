@@ -24,6 +24,7 @@ import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +34,7 @@ public record StandbyProblems(ClusterState state, Instant now) {
 
   public static List<Problem> of(Observation seen) {
     var finder = new StandbyProblems(seen.state(), seen.now());
-    var health = new StandbyHealth(seen.state(), seen.now());
+    var health = new StandbyHealth(seen.state(), seen.progress(), seen.now());
     var behind =
         seen.state().nodes().values().stream()
             .filter(node -> !NodeStates.isDown(node))
@@ -130,7 +131,7 @@ public record StandbyProblems(ClusterState state, Instant now) {
     if (reason == null) {
       return null;
     }
-    var standby = new StandbyHealth(state, now).of(group, volume);
+    var standby = new StandbyHealth(state, Map::of, now).of(group, volume);
     var byHand =
         ", or run \"skein volume failover %s\" to take the standby on node %s, which is %s old"
             .formatted(

@@ -15,6 +15,7 @@ import dev.skein.manager.stack.BindVolumeQueries;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.VolumeJobRules;
+import dev.skein.manager.volume.query.StandbyHealth;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -102,7 +103,8 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     if (only == null) {
       nodes.addAll(VolumeClaimHolders.of(state));
     }
-    var rows = new VolumeListRows(state, scope.isAdmin(), clock.instant());
+    var standbys = new StandbyHealth(state, progress, clock.instant());
+    var rows = new VolumeListRows(state, scope.isAdmin(), standbys, clock.instant());
     var list = ClusterVolumeList.newBuilder();
     found.problems().values().forEach(why -> list.addWarnings("volumes may be missing of " + why));
     nodes.stream()

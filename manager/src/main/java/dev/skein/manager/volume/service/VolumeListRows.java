@@ -33,11 +33,11 @@ final class VolumeListRows {
   private final boolean forAdmin;
 
   /// @param forAdmin whether to show why a backup has failed, which may quote a command's output
-  VolumeListRows(ClusterState state, boolean forAdmin, Instant now) {
+  VolumeListRows(ClusterState state, boolean forAdmin, StandbyHealth standbys, Instant now) {
     this.state = state;
     this.forAdmin = forAdmin;
     this.backups = new VolumeBackupStates(state, now);
-    this.standbys = new StandbyHealth(state, now);
+    this.standbys = standbys;
   }
 
   /// A node's volumes, and then its old copies, the latest first.

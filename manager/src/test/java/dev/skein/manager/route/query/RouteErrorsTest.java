@@ -56,7 +56,8 @@ class RouteErrorsTest {
       world.pass(ofSeconds(pauseSeconds));
       counter.add(report(answers, errors).build());
       var seen =
-          new Observation(world.state(), Map.of(), List.of(), counter.current(), world.now());
+          new Observation(
+              world.state(), Map.of(), List.of(), counter.current(), Map::of, world.now());
       problems = ProblemFinder.after(problems, seen, List.of());
       var change = ProblemRecords.change(world.state(), problems, world.now());
       if (change != null) {

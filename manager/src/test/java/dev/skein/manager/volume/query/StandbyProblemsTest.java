@@ -13,6 +13,7 @@ import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.query.ClusterMetrics;
+import dev.skein.manager.route.state.RouteAnswers;
 import dev.skein.manager.volume.plan.FailoverRules;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -26,6 +27,7 @@ import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
@@ -38,6 +40,7 @@ import org.junit.jupiter.api.Test;
 class StandbyProblemsTest {
   private final World world = VolumeWorld.create("a");
   private final Map<String, NodeStats> stats = new HashMap<>();
+  private final Map<String, VolumeProgress> progress = new HashMap<>();
 
   @BeforeEach
   void createDatabase() {
@@ -83,9 +86,10 @@ class StandbyProblemsTest {
   }
 
   private List<Problem> problems(ProblemType type) {
-    return ProblemFinder.of(new Observation(world.state(), stats, List.of(), world.now())).stream()
-        .filter(problem -> problem.getType() == type)
-        .toList();
+    var seen =
+        new Observation(
+            world.state(), stats, List.of(), RouteAnswers.NONE, () -> progress, world.now());
+    return ProblemFinder.of(seen).stream().filter(problem -> problem.getType() == type).toList();
   }
 
   private List<String> behind() {
@@ -112,12 +116,16 @@ class StandbyProblemsTest {
   }
 
   @Test
-  void aFirstCopyIsAProblemOnlyIfItFailsOrNeverEnds() {
+  void aFirstCopyIsAProblemOnlyIfItFailsOrWaitsForAnHour() {
     addStandbyNode();
     world.pass(ofMinutes(60));
     assertThat(behind()).isEmpty();
     world.pass(ofMinutes(1));
     assertThat(behind()).singleElement().asString().contains("has not ended in 1h1m");
+    progress.put(standby().getId(), VolumeProgress.newBuilder().setActivity("waiting").build());
+    assertThat(behind()).hasSize(1);
+    progress.put(standby().getId(), VolumeProgress.newBuilder().setBytesDone(1L << 40).build());
+    assertThat(behind()).isEmpty();
     failRound("node b: no space left");
     assertThat(behind()).singleElement().asString().contains("has failed: node b: no space left");
   }

@@ -29,4 +29,5 @@ explanation: |
   Nobody could tell the old node to stop. It runs the database only on a lease of 10 seconds, which
   the standby's node or the leader renews, and it froze the database when that ran out. The failover
   waited for that, so two copies never served at once. When the node returns, it keeps its data as
-  an old copy, which has the lost records: skein cp --old volume:VOLUME:/records .
+  an old copy, which has the lost records. The failover has printed that copy's id:
+  skein cp --old volume:ID:/records .

@@ -104,7 +104,8 @@ class VolumeExercisesStoryTest {
     skein(SUBMIT + " --predict 30").ok();
     awaitText("node ls", "Down");
     awaitText(SUBMIT, "the database does not answer");
-    skein("volume failover --force " + volume).ok();
+    var told = skein("volume failover --force " + volume).ok().out();
+    var copy = told.replaceFirst("(?s).*cp --old volume:(\\p{XDigit}{12}):.*", "$1");
     assertThat(awaitText(SUBMIT + " --diagnosis c", "of 100 points"))
         .containsPattern("goal +30 of 30")
         .containsPattern("diagnosis +15 of 15")
@@ -115,7 +116,7 @@ class VolumeExercisesStoryTest {
     Await.until(
         "the former owner has an old copy",
         PATIENCE,
-        () -> skein("cp --old volume:%s:/records %s".formatted(volume, rescued)).ok());
+        () -> skein("cp --old volume:%s:/records %s".formatted(copy, rescued)).ok());
     assertThat(rescued).isNotEmptyFile();
   }
 

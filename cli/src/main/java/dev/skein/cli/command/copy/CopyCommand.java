@@ -43,7 +43,7 @@ public final class CopyCommand {
                 + " content.")
         .flags(
             Flag.string("node", "string", "The node that has the volume, or is to get it"),
-            Flag.bool("old", "Read the latest old copy of the volume"))
+            Flag.bool("old", "Read the volume's latest old copy, or the one with that id"))
         .examples(
             "skein cp ./pg/. volume:shop_db:/",
             "skein cp web.2:/etc/nginx .",

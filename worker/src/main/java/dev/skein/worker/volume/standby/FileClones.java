@@ -19,7 +19,7 @@ import java.util.Set;
 /// Chooses the files that one round's freeze clones instead of reading them, and makes the clones.
 ///
 /// Each write to a cloned file splits its extents for good, and cloning an extent takes as long as
-/// reading six pages from memory. So the freeze reads cached files, up to a budget. For one thread.
+/// reading ten pages from memory. So the freeze reads cached files, up to a budget. For one thread.
 final class FileClones {
   /// Reading a smaller file is quicker than writing it out and cloning it.
   private static final long CLONED_BYTES_MIN = 1 << 20;

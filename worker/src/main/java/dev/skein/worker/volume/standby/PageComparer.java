@@ -93,6 +93,9 @@ final class PageComparer implements AutoCloseable {
       try {
         for (long start; (start = taken.getAndAdd(STRETCH_BYTES)) < size; watch.tick()) {
           var end = Math.min(size, start + STRETCH_BYTES);
+          if (staysHole(start, end - start)) {
+            continue;
+          }
           for (var offset = start; offset < end; offset += CHUNK_BYTES) {
             compareChunk(reader, offset);
           }
@@ -101,6 +104,11 @@ final class PageComparer implements AutoCloseable {
         failure.compareAndSet(null, e);
         taken.set(size);
       }
+    }
+
+    private boolean staysHole(long offset, long length) throws IOException {
+      return file.isHole(offset, length)
+          && PageReader.isZeros(index.read(old, offset / PAGE_BYTES, (int) PageReader.pages(length)));
     }
 
     private void compareChunk(PageReader reader, long offset) throws IOException {

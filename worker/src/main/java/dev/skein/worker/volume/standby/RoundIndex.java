@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 /// valid until the target names a later one. For one thread, but see [#read] and [#write].
 final class RoundIndex implements Closeable {
   private static final int HEADER_BYTES = 2 * Long.BYTES;
+  private static final int SUMS_AT_ONCE = 8192;
 
   /// The file of checksums is rewritten when it is this many times as long as its used part.
   private static final int GROWTH_MAX = 4;
@@ -35,6 +36,10 @@ final class RoundIndex implements Closeable {
   /// @param position in the file of checksums
   /// @param stamp tells which version it is, or is 0
   record Sums(long position, long stamp, long pages) {
+    ByteBuffer header() {
+      return ByteBuffer.allocate(HEADER_BYTES).putLong(stamp).putLong(pages).flip();
+    }
+
     long bytes() {
       return HEADER_BYTES + pages * Long.BYTES;
     }
@@ -141,7 +146,7 @@ final class RoundIndex implements Closeable {
   /// Begins a file's next version. Its checksums are those of zeros until they are written.
   Sums add(long id, long stamp, long size) throws IOException {
     var added = new Sums(end, stamp, PageReader.pages(size));
-    write(sums, ByteBuffer.allocate(HEADER_BYTES).putLong(stamp).putLong(added.pages).flip(), end);
+    write(sums, added.header(), end);
     latest.put(id, end);
     end += added.bytes();
     return added;
@@ -184,12 +189,10 @@ final class RoundIndex implements Closeable {
       nextNote.setSumsFile("sums-" + Long.toHexString(next));
     }
     var nextSums = directory.resolve(nextNote.getSumsFile());
-    // The extra byte gives the file its full length if it ends with the checksums of a hole.
-    write(sums, ByteBuffer.allocate(1), end);
     try (var old = new Listing(listing());
         var entries = new Listing(last);
         var saved = new RecordWriter(listingFile(next));
-        var compacted = FileChannel.open(nextSums, CREATE, WRITE)) {
+        var nextFile = FileChannel.open(nextSums, CREATE, WRITE)) {
       for (RoundEntry entry; (entry = entries.next()) != null; ) {
         var version = Listing.isRegular(entry) ? find(entry.getId()) : null;
         var current = entry.toBuilder().setSums(version == null ? 0 : version.position);
@@ -197,7 +200,7 @@ final class RoundIndex implements Closeable {
         if (version != null) {
           if (compacts) {
             current.setSums(nextNote.getUsedBytes());
-            copy(version, compacted.position(current.getSums()));
+            copy(version, nextFile, current.getSums());
           }
           nextNote.setUsedBytes(nextNote.getUsedBytes() + version.bytes());
         }
@@ -207,8 +210,10 @@ final class RoundIndex implements Closeable {
         sendRemoval(gone, out);
       }
       saved.end();
+      nextNote.setSumsBytes(compacts ? nextNote.getUsedBytes() : end);
+      // The extra byte gives the file its full length if it ends with the checksums of a hole.
+      write(nextFile, ByteBuffer.allocate(1), nextNote.getSumsBytes());
     }
-    nextNote.setSumsBytes(compacts ? nextNote.getUsedBytes() : end);
     DurableFile.sync(nextSums);
     DurableFile.sync(listingFile(next));
     ChecksummedFile.write(noteFile(next), nextNote.build().toByteArray(), true);
@@ -229,11 +234,14 @@ final class RoundIndex implements Closeable {
     out.write(RoundRecord.newBuilder().setRemoved(gone.getPath()).build());
   }
 
-  private void copy(Sums version, FileChannel to) throws IOException {
-    for (var done = 0L; done < version.bytes(); ) {
-      var count = sums.transferTo(version.position + done, version.bytes() - done, to);
-      RecordReader.require(count > 0, "the file of checksums is too short");
-      done += count;
+  /// The checksums of holes stay holes.
+  private void copy(Sums version, FileChannel to, long position) throws IOException {
+    write(to, version.header(), position);
+    for (var page = 0L; page < version.pages; page += SUMS_AT_ONCE) {
+      var values = read(version, page, (int) Math.min(SUMS_AT_ONCE, version.pages - page));
+      if (!PageReader.isZeros(values)) {
+        write(to, PageReader.bytes(values), position + HEADER_BYTES + page * Long.BYTES);
+      }
     }
   }
 

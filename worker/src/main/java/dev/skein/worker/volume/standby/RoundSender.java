@@ -40,9 +40,10 @@ public final class RoundSender {
   /// Asking whether a freeze holds takes time from that freeze.
   private static final Duration TICK = Duration.ofMillis(50);
 
-  /// A core reads this much from memory in about a third of a second. Four cores fill the bus.
-  private static final long READ_BYTES_PER_CORE = 3L << 29;
+  /// A core reads this much from memory in about a third of a second.
+  private static final long READ_BYTES_PER_CORE = 1280L << 20;
 
+  /// The bandwidth of the memory limits what further cores add.
   private static final int READING_CORES_MAX = 4;
 
   /// Tests use smaller values.

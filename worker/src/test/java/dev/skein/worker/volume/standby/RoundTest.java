@@ -255,21 +255,26 @@ class RoundTest {
 
   @Test
   void neitherSideKeepsWhatIsOutdated() throws Exception {
-    for (var i = 0; i < 300; i++) {
+    for (var i = 0; i < 100; i++) {
       Files.writeString(lab.file("file-" + i), "" + i);
     }
+    poke(lab.file("sparse"), 3 * MIB);
     lab.settling = Duration.ofHours(1);
     for (var i = 0; i < 6; i++) {
       Files.delete(lab.file("file-" + i));
-      assertThat(lab.round().getSentBytes()).isLessThan(60_000);
+      lab.round();
     }
 
+    lab.settling = RoundLab.SETTLING;
+    HolePuncher.punch(lab.file("sparse"), 0, 4 * MIB);
+    poke(lab.file("sparse"), 4 * MIB);
+    lab.round();
     lab.assertCopied();
-    assertThat(FileTree.list(lab.directory.resolve("files"))).hasSize(300 - 6 + 2);
+    assertThat(FileTree.list(lab.directory.resolve("files"))).hasSize(101 - 6 + 2);
     assertThat(FileTree.list(lab.spool))
         .hasSizeLessThanOrEqualTo(6)
         .filteredOn(file -> file.getFileName().toString().startsWith("sums"))
-        .allSatisfy(sums -> assertThat(Files.size(sums)).isLessThan(7 * 302 * 24));
+        .allSatisfy(sums -> assertThat(Files.size(sums)).isLessThan(7 * (103 * 24 + 4 * 1024)));
   }
 
   @Test

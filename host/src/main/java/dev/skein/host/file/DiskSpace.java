@@ -38,6 +38,11 @@ public record DiskSpace(Supply bytes, Supply inodes) {
     return disk.getUsableSpace() - bytes >= Math.min(disk.getTotalSpace() / 10, RESERVE_MAX);
   }
 
+  /// Whether so many further files would leave a tenth of the inodes free.
+  public boolean keepsInodes(long count) {
+    return inodes.free - count >= inodes.used / 10 + inodes.free / 10;
+  }
+
   /// Measures the file system of a path.
   public static DiskSpace of(Path path) throws SystemCallException {
     try (var arena = Arena.ofConfined()) {

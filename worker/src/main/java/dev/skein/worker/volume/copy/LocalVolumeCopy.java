@@ -172,8 +172,7 @@ public final class LocalVolumeCopy {
 
   /// Throws unless so many further files would leave a tenth of the disk's inodes free.
   public void requireInodes(long count) throws IOException {
-    var inodes = DiskSpace.of(notes).inodes();
-    if (inodes.free() - count < inodes.used() / 10 + inodes.free() / 10) {
+    if (!DiskSpace.of(notes).keepsInodes(count)) {
       throw new Impossible("the disk has too few inodes for a copy");
     }
   }

@@ -108,7 +108,8 @@ final class PageComparer implements AutoCloseable {
 
     private boolean staysHole(long offset, long length) throws IOException {
       return file.isHole(offset, length)
-          && PageReader.isZeros(index.read(old, offset / PAGE_BYTES, (int) PageReader.pages(length)));
+          && PageReader.isZeros(
+              index.read(old, offset / PAGE_BYTES, (int) PageReader.pages(length)));
     }
 
     private void compareChunk(PageReader reader, long offset) throws IOException {

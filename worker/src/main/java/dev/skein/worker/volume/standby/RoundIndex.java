@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.file.OpenFile;
 import dev.skein.host.process.ProcFs;
 import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.RoundEntry;
@@ -50,6 +51,7 @@ final class RoundIndex implements Closeable {
   private final boolean isAnew;
   private final RoundIndexNote note;
   private final FileChannel sums;
+  private final OpenFile holes;
   private final InodeTable latest;
   private long end;
 
@@ -73,6 +75,7 @@ final class RoundIndex implements Closeable {
     }
     end = note.getSumsBytes();
     sums = FileChannel.open(kept.getLast(), CREATE, READ, WRITE).truncate(end);
+    holes = new OpenFile(kept.getLast());
     latest = new InodeTable(directory.resolve("table"));
   }
 
@@ -154,13 +157,17 @@ final class RoundIndex implements Closeable {
 
   /// Returns the checksums of some pages. Any thread may call this.
   long[] read(Sums of, long firstPage, int count) throws IOException {
-    var bytes = ByteBuffer.allocate(count * Long.BYTES);
-    bytes.limit(Math.clamp(of.pages - firstPage, 0, count) * Long.BYTES);
+    var values = new long[count];
     var start = of.position + HEADER_BYTES + firstPage * Long.BYTES;
+    var length = Math.clamp(of.pages - firstPage, 0, count) * Long.BYTES;
+    // Reading a hole would fill the page cache with zeros.
+    if (length == 0 || holes.isHole(start, length)) {
+      return values;
+    }
+    var bytes = ByteBuffer.allocate(count * Long.BYTES).limit(length);
     while (bytes.hasRemaining() && sums.read(bytes, start + bytes.position()) > 0) {
       // The loop reads until the buffer is full. What is beyond the file's end counts as zeros.
     }
-    var values = new long[count];
     bytes.clear().asLongBuffer().get(values);
     return values;
   }
@@ -247,7 +254,8 @@ final class RoundIndex implements Closeable {
 
   @Override
   public void close() throws IOException {
-    try (sums) {
+    try (sums;
+        holes) {
       latest.close();
     }
   }

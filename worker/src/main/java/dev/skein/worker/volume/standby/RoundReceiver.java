@@ -34,6 +34,7 @@ import java.util.function.LongConsumer;
 final class RoundReceiver {
   private static final int NAME_BYTES_MAX = 255;
   private static final int FAILURE_CHARS_MAX = 1000;
+  private static final int RECORDS_PER_CHECK = 256;
   private static final long BYTES_PER_CHECK = 1 << 20;
 
   private final StandbyFiles files;
@@ -146,7 +147,7 @@ final class RoundReceiver {
       var size = -1L;
       var checked = 0L;
       var record = next();
-      for (; !record.hasEnd(); record = next()) {
+      for (var count = 0L; !record.hasEnd(); record = next(), count++) {
         if (record.hasEntry() || record.hasRemoved()) {
           prepare(record);
           treeLog.write(record);
@@ -163,7 +164,7 @@ final class RoundReceiver {
             incoming.write(record, in.payload());
           }
         }
-        if (checked == 0 || in.bytes() - checked > BYTES_PER_CHECK) {
+        if (count % RECORDS_PER_CHECK == 0 || in.bytes() - checked > BYTES_PER_CHECK) {
           checked = in.bytes();
           progress.accept(checked);
           // Each logged page may fill a hole, or need a new block, when it is applied.
@@ -172,9 +173,6 @@ final class RoundReceiver {
       }
       pageLog.end();
       treeLog.end();
-      if (DiskSpace.of(files.directory()).inodes().free() < newDirectories) {
-        throw giveUp(StandbyCopy.DISK_LACKS + "too few inodes for the round");
-      }
       return record.getEnd();
     }
   }
@@ -275,6 +273,9 @@ final class RoundReceiver {
   private void requireRoom(long bytes) throws IOException {
     if (!DiskSpace.keepsReserve(disk, bytes)) {
       throw giveUp(StandbyCopy.DISK_LACKS + "no room for the round");
+    }
+    if (!DiskSpace.of(files.directory()).keepsInodes(newDirectories)) {
+      throw giveUp(StandbyCopy.DISK_LACKS + "too few inodes for the round");
     }
   }
 }

@@ -139,6 +139,22 @@ class XfsRoundTest {
   }
 
   @Test
+  void theStandbyLeavesInodesFree() throws Exception {
+    Programs.output("mount", "-t", "tmpfs", "-o", "nr_inodes=3000", "tmpfs", disk.toString());
+    try {
+      var lab = new RoundLab(directory, disk);
+      for (var i = 0; i < 3_000; i++) {
+        Files.createFile(lab.file("file-" + i));
+      }
+      lab.isSealed = true;
+
+      assertThatIOException().isThrownBy(lab::fetch).withMessageContaining("too few inodes");
+    } finally {
+      Programs.output("umount", "--lazy", disk.toString());
+    }
+  }
+
+  @Test
   void neitherSideTakesTheReserveOfItsDisk() throws Exception {
     var small = new RoundLab(directory, disk);
     RoundTest.fill(small.file("table"), 8 * MIB);

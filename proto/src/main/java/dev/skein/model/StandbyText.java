@@ -23,8 +23,8 @@ public final class StandbyText {
   public static String loss(VolumeJob failover, String owner) {
     var instant = Times.instant(failover.getRound().getInstant());
     var lost = age(failover, Times.instant(failover.getLostAt()));
-    return ("%s of writes, from %s until %s counted as down. If that node was only cut off, its"
-            + " writes until the end of its %s lease are lost too")
+    return ("%s of writes, from %s until %s counted as down. If the tasks there ran on, their"
+            + " writes until the end of their %s lease are lost too")
         .formatted(
             time(lost.plusMillis(999)),
             instant.truncatedTo(ChronoUnit.SECONDS),

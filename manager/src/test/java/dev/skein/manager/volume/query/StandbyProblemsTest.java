@@ -237,7 +237,10 @@ class StandbyProblemsTest {
         .extracting(Problem::getText)
         .asString()
         .contains(
-            "from node a to node b", "12s of writes", "skein cp --old volume:9b36e0ac5974:/.");
+            "from node a to node b",
+            "If the tasks there ran on",
+            "12s of writes",
+            "skein cp --old volume:9b36e0ac5974:/.");
     world.elapse(ofMinutes(1));
     assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
   }

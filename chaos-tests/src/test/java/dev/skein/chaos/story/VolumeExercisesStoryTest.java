@@ -93,35 +93,6 @@ class VolumeExercisesStoryTest {
 
   @Test
   @Order(2)
-  void aDatabaseFailsOverAndItsLastRecordsAreRescued() throws Exception {
-    skein("chaos exercise start database-fails-over --seed 1").ok();
-    var volume =
-        skein("volume ls --cluster --format {{.Name}},{{.Replicas}}").ok().lines().stream()
-            .filter(line -> line.endsWith(",exercise-db.1"))
-            .findFirst()
-            .orElseThrow()
-            .split(",", -1)[0];
-    skein(SUBMIT + " --predict 30").ok();
-    awaitText("node ls", "Down");
-    awaitText(SUBMIT, "the database does not answer");
-    var told = skein("volume failover --force " + volume).ok().out();
-    var copy = told.replaceFirst("(?s).*cp --old volume:(\\p{XDigit}{12}):.*", "$1");
-    assertThat(awaitText(SUBMIT + " --diagnosis c", "of 100 points"))
-        .containsPattern("goal +30 of 30")
-        .containsPattern("diagnosis +15 of 15")
-        .containsPattern("The standby was [1-9][0-9] s old")
-        .containsPattern("has lost [1-9][0-9]* of the");
-    assertThatTheClusterIsWhole();
-    var rescued = root.resolve("rescued");
-    Await.until(
-        "the former owner has an old copy",
-        PATIENCE,
-        () -> skein("cp --old volume:%s:/records %s".formatted(copy, rescued)).ok());
-    assertThat(rescued).isNotEmptyFile();
-  }
-
-  @Test
-  @Order(3)
   void fiveNodesBecomeThreeWithoutAFailedRequestOrALostRecord() throws Exception {
     skein("chaos exercise start five-into-three").ok();
     skein(SUBMIT + " --predict 0").ok();
@@ -140,7 +111,7 @@ class VolumeExercisesStoryTest {
   }
 
   @Test
-  @Order(4)
+  @Order(3)
   void switchingOffAMachineWithReplicasFailsForGood() throws Exception {
     skein("chaos exercise start five-into-three").ok();
     skein("dev kill w1 w2").ok();
@@ -148,5 +119,36 @@ class VolumeExercisesStoryTest {
         .contains("was switched off while it had replicas")
         .containsPattern("goal +0 of 30");
     assertThatTheClusterIsWhole();
+  }
+
+  @Test
+  @Order(4)
+  void aDatabaseFailsOverAndItsLastRecordsAreRescued() throws Exception {
+    skein("chaos exercise start database-fails-over --seed 1").ok();
+    var volume =
+        awaitText("volume ls --cluster --format {{.Name}},{{.Replicas}}", ",exercise-db.1")
+            .lines()
+            .filter(line -> line.endsWith(",exercise-db.1"))
+            .findFirst()
+            .orElseThrow()
+            .split(",", -1)[0];
+    skein(SUBMIT + " --predict 30").ok();
+    awaitText("node ls", "Down");
+    awaitText(SUBMIT, "the database does not answer");
+    var told = skein("volume failover --force " + volume).ok().out();
+    var copy = told.replaceFirst("(?s).*cp --old volume:(\\p{XDigit}{12}):.*", "$1");
+    assertThat(awaitText(SUBMIT + " --diagnosis c", "of 100 points"))
+        .containsPattern("goal +30 of 30")
+        .containsPattern("diagnosis +15 of 15")
+        .containsPattern("The standby was [1-9][0-9] s old")
+        .containsPattern("has lost [1-9][0-9]* of the");
+    Await.until(
+        "the node is back", PATIENCE, VolumeExercisesStoryTest::assertThatTheClusterIsWhole);
+    var rescued = root.resolve("rescued");
+    Await.until(
+        "the former owner has an old copy",
+        PATIENCE,
+        () -> skein("cp --old volume:%s:/records %s".formatted(copy, rescued)).ok());
+    assertThat(rescued).isNotEmptyFile();
   }
 }

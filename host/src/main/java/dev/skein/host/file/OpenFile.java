@@ -14,6 +14,7 @@ import java.nio.file.Path;
 public final class OpenFile implements Closeable {
   private static final int O_CLOEXEC = 0x80000;
   private static final int O_WRONLY_CREAT = 0x1 | 0x40;
+  private static final int SEEK_END = 2;
   private static final int SEEK_DATA = 3;
   private static final int ENXIO = 6;
   private static final int WAIT_WRITE_AND_WAIT = 1 | 2 | 4;
@@ -57,13 +58,15 @@ public final class OpenFile implements Closeable {
   }
 
   /// Lets another file share a range of this file's blocks, at the same offset. That file is made
-  /// if it is missing. Returns false if the file system can't.
+  /// if it is missing. Returns false unless the file system has cloned the whole range.
   ///
   /// @param length 0 for all up to the end
   public boolean cloneTo(Path clone, long offset, long length) throws IOException {
+    // Given the length 0, ZFS and older XFS report success for a clone that has stopped halfway.
+    var bytes = length > 0 ? length : Libc.attemptLong("lseek", descriptor, 0, SEEK_END) - offset;
     var target = Libc.call("open", clone, O_WRONLY_CREAT | O_CLOEXEC, 0600);
     try (var arena = Arena.ofConfined()) {
-      var range = arena.allocateFrom(ValueLayout.JAVA_LONG, descriptor, offset, length, offset);
+      var range = arena.allocateFrom(ValueLayout.JAVA_LONG, descriptor, offset, bytes, offset);
       return Libc.attempt("ioctl", target, FICLONERANGE, range) == 0;
     } finally {
       Libc.call("close", target);

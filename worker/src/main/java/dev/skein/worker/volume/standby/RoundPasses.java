@@ -11,6 +11,8 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
+import java.util.function.LongSupplier;
 
 /// The passes with which one round sends the contents of files. Each pass leaves a [#listing]. For
 /// one thread.
@@ -53,11 +55,10 @@ final class RoundPasses {
   /// Sends what has changed, while the tasks run.
   ///
   /// @param settling the age at which a ctime is settled
-  void live(Duration settling, Watch watch) throws IOException {
-    var settledBefore = scanner.hasTrustedTimes() ? now() - settling.toNanos() : NOTHING_SETTLES;
+  void live(Duration settling, InstantSource clock, Watch watch) throws IOException {
     clones.reset();
     scan(
-        settledBefore,
+        scanner.hasTrustedTimes() ? settledBefore(settling, clock) : () -> NOTHING_SETTLES,
         watch,
         (entry, handle, isKnown) -> {
           var isSettled = entry.getUnsettled() == 0;
@@ -75,10 +76,13 @@ final class RoundPasses {
         });
   }
 
-  /// Returns the time by the clock that gives files their ctimes.
-  private long now() throws IOException {
+  /// Takes the time from the clock that gives files their ctimes. If the wall clock is set back
+  /// during the pass, the limit follows, because fresh changes would otherwise look old.
+  private LongSupplier settledBefore(Duration settling, InstantSource clock) throws IOException {
+    var began = clock.instant();
     try (var file = PathHandle.open(Files.createTempFile(work, "now", ""))) {
-      return FileStatus.of(file).ctimeNanos();
+      var limit = FileStatus.of(file).ctimeNanos() - settling.toNanos();
+      return () -> limit + Math.min(0, Duration.between(began, clock.instant()).toNanos());
     }
   }
 
@@ -87,7 +91,7 @@ final class RoundPasses {
     var watch = withRoom(freeze);
     try (var spool = new RecordWriter(work.resolve("spool"))) {
       scan(
-          NOTHING_SETTLES,
+          () -> NOTHING_SETTLES,
           watch,
           (entry, handle, _) -> {
             if (comparer.isSent(entry) || clones.has(entry)) {
@@ -126,7 +130,7 @@ final class RoundPasses {
   /// Sends what has changed in volumes that nothing writes to.
   void sealed(Watch watch) throws IOException {
     scan(
-        NOTHING_SETTLES,
+        () -> NOTHING_SETTLES,
         watch,
         (entry, handle, _) -> {
           if (!comparer.isSent(entry)) {
@@ -138,7 +142,7 @@ final class RoundPasses {
     requireUnchanged(watch);
   }
 
-  private void scan(long settledBefore, Watch watch, VolumeScanner.Contents contents)
+  private void scan(LongSupplier settledBefore, Watch watch, VolumeScanner.Contents contents)
       throws IOException {
     scanner.scan(listing, work.resolve("next"), settledBefore, contents, watch);
     listing = work.resolve("listing");

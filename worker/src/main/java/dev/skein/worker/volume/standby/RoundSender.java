@@ -172,7 +172,9 @@ public final class RoundSender {
           round.setInstant(Times.timestamp(clock.instant()));
           passes.sealed(RoundSender::checkInterrupt);
         } else {
-          repeat(LIVE_PASS_GOAL, () -> passes.live(limits.settling, RoundSender::checkInterrupt));
+          repeat(
+              LIVE_PASS_GOAL,
+              () -> passes.live(limits.settling, clock, RoundSender::checkInterrupt));
           if (!isInstant(scanner, passes.listing(), round)) {
             freeze(passes, clones, pause, round);
           }

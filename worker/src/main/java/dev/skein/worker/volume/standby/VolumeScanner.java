@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 
 /// Walks the owner's volumes in the order of a [Listing]. It follows no link, whatever the tasks do
 /// meanwhile. For one thread.
@@ -102,8 +103,8 @@ final class VolumeScanner {
 
   /// Writes the next listing.
   ///
-  /// @param settledBefore entries with an older ctime are settled
-  void scan(Path previous, Path next, long settledBefore, Contents contents, Watch watch)
+  /// @param settledBefore entries with an older ctime are settled; asked anew for each entry
+  void scan(Path previous, Path next, LongSupplier settledBefore, Contents contents, Watch watch)
       throws IOException {
     var pass = random.nextLong() | 1;
     try (var entries = new Listing(previous);
@@ -117,9 +118,9 @@ final class VolumeScanner {
               return true;
             }
             try (var file = directory.child(name)) {
+              var limit = settledBefore.getAsLong();
               var found = describe(path, file);
-              var entry =
-                  found.setUnsettled(found.getCtimeNanos() < settledBefore ? 0 : pass).build();
+              var entry = found.setUnsettled(found.getCtimeNanos() < limit ? 0 : pass).build();
               if (Listing.isRegular(entry)) {
                 contents.read(entry, file, old != null && old.getId() == entry.getId());
               }

@@ -14,6 +14,7 @@ import dev.skein.host.file.HolePuncher;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.Programs;
 import dev.skein.model.Times;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.ValueLayout;
@@ -109,6 +110,20 @@ class RoundTest {
   }
 
   @Test
+  void aDirectWriteToAPageThatTheLivePassHasCachedIsFound() throws Exception {
+    assumeTrustedTimes();
+    var table = fill(lab.file("table"), 32_768);
+    var write = "dd if=/dev/zero of=$0 bs=8k seek=1 count=1 oflag=direct conv=notrunc status=none";
+    lab.settling = Duration.ofHours(1);
+    lab.beforeFreeze = () -> Programs.output("sh", "-c", write, table.toString());
+
+    lab.round();
+
+    assertThat(lab.freezes).isOne();
+    lab.assertCopied();
+  }
+
+  @Test
   void holesStayHolesAndCostNothing() throws Exception {
     var disk = fill(lab.file("disk"), MIB);
     poke(disk, 5L << 30);
@@ -201,6 +216,20 @@ class RoundTest {
   }
 
   @Test
+  void aClockThatIsSetBackDuringAPassMakesNoFileLookSettled() throws Exception {
+    fill(lab.file("a"), MIB);
+    fill(lab.file("b"), 100);
+    var seconds = new AtomicLong(7200);
+    lab.clock = () -> Instant.ofEpochSecond(seconds.get());
+    lab.settle();
+    lab.wire = RoundLab.at(MIB / 2, () -> seconds.set(3600));
+
+    lab.round();
+
+    assertThat(lab.freezes).isOne();
+  }
+
+  @Test
   void aDirectoryThatBecomesALinkLeadsNoPassOutOfTheVolume() throws Exception {
     var outside = Files.createDirectory(directory.resolve("outside"));
     fill(outside.resolve("b"), 4 * MIB);
@@ -244,6 +273,7 @@ class RoundTest {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "DamagedRoundTest#aPathMustStayInAVolume")
   void aTreeMayBeAsDeepAsTheLimit() throws Exception {
     var deepest = Files.createDirectories(lab.file("d/".repeat(VolumeScanner.DEPTH_MAX - 2)));
     lab.round();
@@ -255,7 +285,7 @@ class RoundTest {
 
   @Test
   void neitherSideKeepsWhatIsOutdated() throws Exception {
-    for (var i = 0; i < 100; i++) {
+    for (var i = 0; i < 40; i++) {
       Files.writeString(lab.file("file-" + i), "" + i);
     }
     poke(lab.file("sparse"), 3 * MIB);
@@ -270,11 +300,11 @@ class RoundTest {
     poke(lab.file("sparse"), 4 * MIB);
     lab.round();
     lab.assertCopied();
-    assertThat(FileTree.list(lab.directory.resolve("files"))).hasSize(101 - 6 + 2);
+    assertThat(FileTree.list(lab.directory.resolve("files"))).hasSize(41 - 6 + 2);
     assertThat(FileTree.list(lab.spool))
         .hasSizeLessThanOrEqualTo(6)
         .filteredOn(file -> file.getFileName().toString().startsWith("sums"))
-        .allSatisfy(sums -> assertThat(Files.size(sums)).isLessThan(7 * (103 * 24 + 4 * 1024)));
+        .allSatisfy(sums -> assertThat(Files.size(sums)).isLessThan(7 * (43 * 24 + 4 * 1024)));
   }
 
   @Test

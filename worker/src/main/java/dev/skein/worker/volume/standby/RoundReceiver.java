@@ -19,6 +19,7 @@ import dev.skein.proto.v1.RoundRequest;
 import dev.skein.proto.v1.RoundResult;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.FileStore;
@@ -36,6 +37,9 @@ final class RoundReceiver {
   private static final int FAILURE_CHARS_MAX = 1000;
   private static final int RECORDS_PER_CHECK = 256;
   private static final long BYTES_PER_CHECK = 1 << 20;
+
+  /// Every file system takes a file of this size. XFS takes larger ones than ext4.
+  private static final long SAFE_FILE_BYTES = 16L << 30;
 
   private final StandbyFiles files;
   private final List<String> volumes;
@@ -155,6 +159,7 @@ final class RoundReceiver {
           if (record.hasFile()) {
             size = record.getFile().getSize();
             isStored = locate(PageWriter.name(record.getFile().getId()));
+            requireSize(size);
           }
           checkContent(record, size);
           if (isStored) {
@@ -183,6 +188,26 @@ final class RoundReceiver {
       AtomicFile.rename(files.kept().resolve(name), files.incoming().resolve(name));
     }
     return Files.exists(files.stored().resolve(name));
+  }
+
+  private void requireSize(long size) throws IOException {
+    if (size > SAFE_FILE_BYTES) {
+      try (var probe = makeProbe(false);
+          var file = new RandomAccessFile(probe.path().toFile(), "rw")) {
+        file.setLength(size);
+        file.setLength(0);
+      } catch (IOException e) {
+        throw new IOException(
+            StandbyCopy.DISK_LACKS + "no room for a file of " + size + " bytes", e);
+      }
+    }
+  }
+
+  private PathHandle makeProbe(boolean isDirectory) throws IOException {
+    try (var root = PathHandle.openRaw(files.directory())) {
+      StandbyFiles.erase(root, "probe");
+      return isDirectory ? root.makeDirectory("probe") : root.makeFile("probe");
+    }
   }
 
   private void checkContent(RoundRecord record, long size) throws IOException {
@@ -244,11 +269,8 @@ final class RoundReceiver {
       makeSpecialFile(entry, name);
     }
     if (entry.getAttributesCount() > 0) {
-      try (var root = PathHandle.openRaw(files.directory())) {
-        StandbyFiles.erase(root, "probe");
-        try (var probe = isDirectory ? root.makeDirectory("probe") : root.makeFile("probe")) {
-          attributes.set(probe, entry);
-        }
+      try (var probe = makeProbe(isDirectory)) {
+        attributes.set(probe, entry);
       }
     }
   }

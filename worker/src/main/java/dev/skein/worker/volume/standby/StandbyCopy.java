@@ -67,13 +67,25 @@ public final class StandbyCopy {
     }
     RecordReader.require(result.getVersion() == RecordReader.VERSION, "the result is missing");
     if (result.getIndex() != latest.getIndex()) {
-      FileTree.syncFileSystem(files.directory());
+      syncFetchedFiles();
     }
     result
         .getRoundBuilder()
         .setNumber(latest.getRound().getNumber() + 1)
         .setSentBytes(records.bytes());
     ChecksummedFile.write(fetched, result.build().toByteArray(), true);
+  }
+
+  /// Linux keeps pages that it could not write in its cache, and reports the error only once. The
+  /// next fetch would find those pages right, and the disk would never get them.
+  private void syncFetchedFiles() throws IOException {
+    try {
+      FileTree.syncFileSystem(files.directory());
+    } catch (IOException e) {
+      files.erase(files.incoming());
+      files.erase(files.kept());
+      throw e;
+    }
   }
 
   /// Makes the fetched round the standby's instant. Can be repeated.

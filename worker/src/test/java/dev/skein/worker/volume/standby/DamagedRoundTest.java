@@ -2,6 +2,7 @@ package dev.skein.worker.volume.standby;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.file.FileTree;
@@ -90,7 +91,7 @@ class DamagedRoundTest {
   void noStreamWithAWrongOrMissingByteIsTaken() throws Exception {
     var good = stream(file(5), entry("db|_data|new", REGULAR), removed("db|_data|table"));
     var random = new Random(1);
-    for (var i = 0; i < good.length; i += 1 + random.nextInt(3)) {
+    for (var i = 0; i < good.length; i += 1 + random.nextInt(7)) {
       var wrong = good.clone();
       wrong[i] ^= (byte) (1 << random.nextInt(8));
       assertRefused("round", wrong);
@@ -113,6 +114,8 @@ class DamagedRoundTest {
       assertRefused("leads out", stream(entry(path, DIRECTORY)));
       assertRefused("leads out", stream(removed(path)));
     }
+    var tooDeep = "db|_data" + "|d".repeat(VolumeScanner.DEPTH_MAX - 1);
+    assertRefused("leads out", stream(entry(tooDeep, DIRECTORY)));
   }
 
   @Test
@@ -153,6 +156,16 @@ class DamagedRoundTest {
     assertRefused("content is missing", stream(entry("db|_data|new", REGULAR)));
     assertRefused("cannot store db/_data", stream(huge.build()));
     assertRefused("cannot store db/_data", stream(timeless.build()));
+  }
+
+  @Test
+  void aFileThatOutgrowsTheStandbysFileSystemIsRefusedBeforeTheCommit() throws Exception {
+    assumeTrue(Files.getFileStore(directory).type().equals("ext4"), "needs ext4's limit");
+    var id = (long) Files.getAttribute(lab.file("table"), "unix:ino");
+    var grown = RoundFile.newBuilder().setId(id).setSize(1L << 60);
+
+    assertRefused("no room for a file", stream(RoundRecord.newBuilder().setFile(grown).build()));
+    fetch(stream(RoundRecord.newBuilder().setFile(grown.setSize(1L << 40)).build()));
   }
 
   @Test

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,8 +32,15 @@ class RandomRoundsTest {
 
   @Test
   void theStandbyIsAlwaysOneInstant(@TempDir Path directory) throws Exception {
-    var first = Long.getLong("skein.property.seed", 1);
-    for (var seed = first; seed < first + Long.getLong("skein.property.seeds", 1); seed++) {
+    var seed = Long.getLong("skein.property.seed", 1);
+    run(new RoundLab(directory, directory), directory, seed, Fault.values().length);
+  }
+
+  @Test
+  @ReleaseOnly(cheaper = "RandomRoundsTest#theStandbyIsAlwaysOneInstant")
+  void theStandbyStaysOneInstantInLongerRuns(@TempDir Path directory) throws Exception {
+    var first = Long.getLong("skein.property.seed", 2);
+    for (var seed = first; seed < first + Long.getLong("skein.property.seeds", 2); seed++) {
       var place = Files.createDirectory(directory.resolve("seed-" + seed));
       run(new RoundLab(place, place), place, seed, 16);
       FileTree.deleteOwn(place);

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.HolePuncher;
 import dev.skein.host.process.Programs;
+import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -108,12 +109,40 @@ class XfsRoundTest {
     lab.afterThaw = () -> {};
     lab.round();
     lab.assertCopied();
-
-    var other = new RoundLab(disk.resolve("other"), directory.resolve("other"));
-    RandomRoundsTest.run(other, directory, Long.getLong("skein.property.seed", 2), 8);
   }
 
   @Test
+  @ReleaseOnly(cheaper = "RandomRoundsTest#theStandbyIsAlwaysOneInstant")
+  void theStandbyOfClonedFilesIsAlwaysOneInstant() throws Exception {
+    var lab = new RoundLab(disk, directory);
+    RandomRoundsTest.run(lab, directory, Long.getLong("skein.property.seed", 2), 8);
+  }
+
+  @Test
+  @ReleaseOnly(cheaper = "RandomRoundsTest#theStandbyIsAlwaysOneInstant")
+  void filesThatTheDiskHasFailedToTakeAreSentAgain() throws Exception {
+    var pool = Files.createDirectory(directory.resolve("pool")).toString();
+    Programs.output("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", pool);
+    try {
+      var image = pool + "/thin.img";
+      Programs.output("mkfs.ext4", "-q", "-b", "4096", "-O", "^has_journal", image, "64m");
+      unmount();
+      Programs.output("mount", "-o", "loop", image, disk.toString());
+      isMounted = true;
+      var lab = new RoundLab(directory, disk);
+      RoundTest.fill(lab.file("table"), 12 * MIB);
+      assertThatIOException().isThrownBy(lab::fetch).withMessageContaining("syncfs");
+
+      Programs.output("mount", "-o", "remount,size=64m", pool);
+      assertThat(lab.round().getSentBytes()).isGreaterThan(12 * MIB);
+      lab.assertCopied();
+    } finally {
+      Programs.output("umount", "--lazy", pool);
+    }
+  }
+
+  @Test
+  @ReleaseOnly(cheaper = "RandomRoundsTest#theStandbyIsAlwaysOneInstant")
   void aPowerCutAfterAnyStepLeavesOneInstant() throws Exception {
     var lab = new RoundLab(directory, disk);
     var expected = directory.resolve("expected");
@@ -139,6 +168,7 @@ class XfsRoundTest {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "XfsRoundTest#neitherSideTakesTheReserveOfItsDisk")
   void theStandbyLeavesInodesFree() throws Exception {
     Programs.output("mount", "-t", "tmpfs", "-o", "nr_inodes=3000", "tmpfs", disk.toString());
     try {
@@ -152,6 +182,23 @@ class XfsRoundTest {
     } finally {
       Programs.output("umount", "--lazy", disk.toString());
     }
+  }
+
+  @Test
+  @ReleaseOnly(cheaper = "RandomRoundsTest#theStandbyIsAlwaysOneInstant")
+  void equalInodeNumbersOnOtherDevicesAreOtherFiles() throws Exception {
+    var lab = new RoundLab(disk, directory);
+    for (var name : RoundLab.NAMES) {
+      Programs.output("mount", "-t", "tmpfs", "tmpfs", lab.data(name).toString());
+      RoundTest.fill(lab.data(name).resolve("table"), MIB + name.length());
+    }
+    lab.settle();
+    lab.round();
+    lab.beforeFreeze = () -> RoundTest.poke(lab.file("table"), 0);
+    lab.round();
+
+    assertThat(lab.freezes).isEqualTo(2);
+    lab.assertCopied();
   }
 
   @Test

@@ -177,6 +177,7 @@ public final class SimulatedCluster {
     for (var worker : workers.values()) {
       worker.cutOff(false);
       worker.pause(false);
+      worker.host().setWallError(Duration.ZERO);
       worker.stall(false);
       worker.fillDisk(false);
       worker.slowRegistry(false);

@@ -76,7 +76,6 @@ class SimulatedClusterTest {
           "a failover ends in switching: node N was lost just after the switch",
           "a move to a standby for a user",
           "a move to a standby ends in copying: node N was lost",
-          "a move to a standby ends in finishing: node N is down",
           "a standby ends: ended by the move",
           "a standby ends: ended by the restore",
           "a standby ends: its node was removed",
@@ -88,6 +87,7 @@ class SimulatedClusterTest {
           "a fenced task is thawed",
           "a deposed owner kills a task",
           "the standby's node answers without a leader",
+          "the standby's node releases an owner",
           "the leader answers LEASE_VERDICT_GRANTED",
           "the leader answers LEASE_VERDICT_WAIT",
           "the leader answers LEASE_VERDICT_DEPOSED",
@@ -136,7 +136,8 @@ class SimulatedClusterTest {
   void aKnownBugOfStandbysIsNoticed(StandbyMutation mutation) {
     assertThatThrownBy(
             () ->
-                LongStream.range(SimulatedStandbys.SEEDS_START, SimulatedStandbys.SEEDS_END)
+                LongStream.range(0, 4_000)
+                    .filter(SimulatedStandbys::areIn)
                     .forEach(seed -> new SimulatedCluster(seed, mutation).run()))
         .isInstanceOf(Violation.class)
         .hasMessageContaining(mutation.noticedAs);

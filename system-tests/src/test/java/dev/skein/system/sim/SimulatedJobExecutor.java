@@ -170,7 +170,9 @@ final class SimulatedJobExecutor {
           return null;
         }
       } else if (ON_LEASE.contains(step)) {
-        worker.leases().take(step, order);
+        if (!worker.leases().take(step, order)) {
+          return null;
+        }
       } else if (ON_STANDBY.contains(step)) {
         if (!worker.rounds().take(step, job)) {
           return null;

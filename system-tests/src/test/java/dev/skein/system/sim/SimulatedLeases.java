@@ -2,6 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_WAIT;
 
+import dev.skein.model.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.RenewalRequest;
@@ -40,6 +41,9 @@ final class SimulatedLeases {
   /// The daemon's, by the ids of the standbys.
   private final Map<String, OwnerLease> leases = new TreeMap<>();
 
+  /// Until when the daemon offers the owners of ended standbys their release, by the standbys' ids.
+  private final Map<String, Long> releasing = new HashMap<>();
+
   /// The watchdog's, by task.
   private final Map<String, Long> deadlines = new HashMap<>();
 
@@ -51,7 +55,8 @@ final class SimulatedLeases {
     this.chance = chance;
   }
 
-  void take(JobStep step, VolumeOrder order) {
+  /// Returns false where the real step would block.
+  boolean take(JobStep step, VolumeOrder order) {
     var job = order.getJob();
     switch (step) {
       case PROMISE -> change(job.getId(), promise -> promise.promised(order));
@@ -61,13 +66,37 @@ final class SimulatedLeases {
         }
       }
       case RESUME -> change(job.getStandbyId(), StandbyPromise::resumed);
-      case FORGET -> promises.remove(job.getId());
+      case FORGET -> {
+        return forget(job);
+      }
       case DEPOSE -> {
         heldWith(job.getVolumesList()).forEach(id -> perform(id, leases.get(id).depose()));
         kill(job);
       }
       default -> throw new IllegalStateException(step + " is no step on a lease");
     }
+    return true;
+  }
+
+  private boolean forget(VolumeJob ended) {
+    var id = ended.getId();
+    var owner = cluster.worker(ended.getSourceNodeId());
+    if (promise(id).releases(ended)
+        && now() < releasing.computeIfAbsent(id, _ -> now() + StandbySettings.LEASE.toMillis())
+        && (owner.leases().held.containsKey(id) || !cluster.connects(owner, worker))) {
+      return false;
+    }
+    releasing.remove(id);
+    promises.remove(id);
+    return true;
+  }
+
+  private LeaseVerdict verdict(String standbyId) {
+    if (releasing.containsKey(standbyId)) {
+      cluster.reach("the standby's node releases an owner");
+      return LeaseVerdict.LEASE_VERDICT_RELEASED;
+    }
+    return promise(standbyId).verdict();
   }
 
   private void change(String standbyId, UnaryOperator<StandbyPromise> change) {
@@ -97,6 +126,7 @@ final class SimulatedLeases {
 
   void die() {
     leases.clear();
+    releasing.clear();
     if (cluster.has(StandbyMutation.THE_WATCHDOG_DIES_WITH_ITS_DAEMON)) {
       deadlines.clear();
     }
@@ -242,7 +272,7 @@ final class SimulatedLeases {
       carry(
           other,
           () -> {
-            var verdict = other.leases().promise(standby.getId()).verdict();
+            var verdict = other.leases().verdict(standby.getId());
             if (other.isUp() && cluster.connects(worker, other)) {
               if (cluster.leader() == null) {
                 cluster.reach("the standby's node answers without a leader");
@@ -258,6 +288,7 @@ final class SimulatedLeases {
     var request =
         RenewalRequest.newBuilder()
             .setStandbyId(standby.getId())
+            .setStandbyNodeId(standby.getTargetNodeId())
             .addAllVolumes(standby.getVolumesList());
     if (leader != null && !worker.isCutOff()) {
       carry(

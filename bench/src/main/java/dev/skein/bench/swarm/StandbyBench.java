@@ -160,12 +160,17 @@ public record StandbyBench(SwarmUnderTest swarm, DevNode manager, String image, 
   private void awaitRound() throws IOException {
     var before = round().getNumber();
     LocalCluster.await(
-        "the standby completes no round", LOOK_AGAIN.toMillis(), () -> round().getNumber() > before);
+        "the standby completes no round",
+        LOOK_AGAIN.toMillis(),
+        () -> round().getNumber() > before);
   }
 
   private StandbyRound round() throws IOException {
     try (var api = manager.client()) {
-      return api.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
+      return api
+          .get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance())
+          .getJobsList()
+          .stream()
           .map(VolumeJobStatus::getJob)
           .filter(StandbySettings::isStandby)
           .map(job -> job.getRound())
@@ -175,7 +180,10 @@ public record StandbyBench(SwarmUnderTest swarm, DevNode manager, String image, 
   }
 
   private DevNode owner() throws IOException {
-    return swarm.nodes().stream().filter(node -> Files.exists(files(node))).findFirst().orElseThrow();
+    return swarm.nodes().stream()
+        .filter(node -> Files.exists(files(node)))
+        .findFirst()
+        .orElseThrow();
   }
 
   private static Path files(DevNode node) {

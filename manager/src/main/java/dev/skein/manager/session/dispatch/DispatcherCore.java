@@ -201,7 +201,10 @@ public final class DispatcherCore {
           drains.applied(from.nodeId, message.getNetworksApplied().getSequence());
       case ROUTING_APPLIED, VOLUME_REPORT ->
           feeds.forEach(feed -> feed.received(from.nodeId, message));
-      case STATS -> reports.measured(from.nodeId, message.getStats());
+      case STATS -> {
+        reports.measured(from.nodeId, message.getStats());
+        volumes.received(from.nodeId, message);
+      }
       case MESH_WAITING -> reports.wanted(message.getMeshWaiting().getServiceIdsList());
       case DESCRIPTION -> {
         described(from.nodeId, message.getDescription());

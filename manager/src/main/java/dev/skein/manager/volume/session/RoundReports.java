@@ -12,7 +12,23 @@ final class RoundReports {
   /// The clocks of two leaders may differ by this much.
   private static final Duration SKEW_MAX = Duration.ofSeconds(5);
 
+  /// A measurement beyond this is not believed.
+  private static final long OFFSET_MILLIS_MAX = Duration.ofDays(36_500).toMillis();
+
   private RoundReports() {}
+
+  /// Takes the measured error of the owner's clock out of the round's instant. A slow clock would
+  /// make the standby seem too old for an automatic failover.
+  static VolumeReport byLeadersClock(VolumeReport report, long ownerAheadMillis) {
+    if (!report.getRound().hasInstant()) {
+      return report;
+    }
+    var ahead = Math.clamp(ownerAheadMillis, -OFFSET_MILLIS_MAX, OFFSET_MILLIS_MAX);
+    var corrected = report.toBuilder();
+    var instant = Times.instant(report.getRound().getInstant()).minusMillis(ahead);
+    corrected.getRoundBuilder().setInstant(Times.timestamp(instant));
+    return corrected.build();
+  }
 
   /// Turns the age of a report that has just arrived into its round's instant. A delayed report
   /// makes the round seem newer than it is, and so does an owner's clock that is ahead, so the

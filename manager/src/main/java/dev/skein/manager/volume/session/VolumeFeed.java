@@ -83,6 +83,7 @@ public final class VolumeFeed implements NodeFeed {
   /// The data about a job that only the leader has.
   private static final class Heard {
     private int port;
+    private long sourceAheadMillis;
     private VolumeReport source = VolumeReport.getDefaultInstance();
     private VolumeReport target = VolumeReport.getDefaultInstance();
   }
@@ -111,6 +112,13 @@ public final class VolumeFeed implements NodeFeed {
   public void received(String nodeId, AgentMessage message) {
     if (message.hasVolumeReport()) {
       reported(nodeId, message.getVolumeReport());
+    } else if (message.getStats().getOutlook().hasClockAheadMillis()) {
+      for (var id : jobsOf.getOrDefault(nodeId, Set.of())) {
+        if (job(id).getSourceNodeId().equals(nodeId)) {
+          Objects.requireNonNull(heard.get(id)).sourceAheadMillis =
+              message.getStats().getOutlook().getClockAheadMillis();
+        }
+      }
     }
   }
 
@@ -191,7 +199,7 @@ public final class VolumeFeed implements NodeFeed {
         dirty.add(job.getTargetNodeId());
       }
     }
-    writes.add(nodeId, report);
+    writes.add(nodeId, RoundReports.byLeadersClock(report, known.sourceAheadMillis));
   }
 
   /// The progress of the jobs in their present phases, by their ids.

@@ -196,6 +196,20 @@ class VolumeDispatchTest {
   }
 
   @Test
+  void anOwnersSlowClockDoesNotAgeARoundAfterALongOutage() {
+    beginStandby();
+    tell(target, round(1, 2));
+    world.now = world.now.plusSeconds(7_200);
+    var stats = AgentMessage.newBuilder();
+    stats.getStatsBuilder().getOutlookBuilder().setClockAheadMillis(-3_600_000);
+    world.receive(source, stats);
+
+    tell(target, round(2, 3_603));
+
+    assertThat(roundAge()).isEqualTo(3);
+  }
+
+  @Test
   void aRoundIsOneCommitAndChangesNoOrder() {
     beginStandby();
     tell(source, report().setPort(4000));

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Freezes the tasks whose leases have run out; outlives the daemon that started it.
 #
 #   sh -s DIRECTORY < watchdog.sh

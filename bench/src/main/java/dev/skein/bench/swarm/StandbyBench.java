@@ -89,10 +89,10 @@ public record StandbyBench(SwarmUnderTest swarm, DevNode manager, String image, 
 
   private void create(String name, String role, int port, List<String> command) throws IOException {
     var words = new ArrayList<>(List.of(LocalCluster.launcher(), "-H", manager.host()));
-    var options =
-        "service create -d --name %1$s --constraint node.role==%2$s -p %3$d:5432"
-            + " --mount source=%1$s,target=%4$s --mount type=bind,source=/usr,target=/usr,readonly";
-    words.addAll(List.of(options.formatted(name, role, port, Postgres.DATA).split(" ")));
+    words.addAll(List.of("service", "create", "-d", "--name", name, "-p", port + ":" + PRIMARY));
+    words.add("--constraint=node.role==" + role);
+    words.add("--mount=source=%s,target=%s".formatted(name, Postgres.DATA));
+    words.add("--mount=type=bind,source=/usr,target=/usr,readonly");
     words.add(image);
     words.addAll(command);
     Programs.output(words);

@@ -109,7 +109,7 @@ public record StandbyBench(SwarmUnderTest swarm, DevNode manager, String image, 
     create("replica", "manager", REPLICA, List.of("sh", "-c", start));
   }
 
-  /// The load ends just before the next round would be complete, when a loss is greatest.
+  /// The cut follows the end of a load, so that the number of acknowledged rows is known.
   private void cutPower() throws IOException, InterruptedException {
     var owner = owner();
     var _ = load(every - 1);

@@ -58,6 +58,11 @@ final class VmStandbyStoryTest {
     second.cutPower();
     guest.awaitSuccessor();
     assertThat(WritingGuest.qemus(first)).hasSize(1);
+
+    // The lab can clean up only after a node whose disk is mounted.
+    second.start();
+    awaitRounds(lab, second);
+    assertThat(WritingGuest.qemus(second)).isEmpty();
     lab.note(lab.skein("volume jobs"));
   }
 

@@ -15,6 +15,7 @@ import dev.skein.cli.train.FakeDaemon.Answer;
 import dev.skein.host.log.DaemonLogReader;
 import dev.skein.model.UserText;
 import dev.skein.template.Template;
+import dev.skein.testcluster.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +23,6 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
 import java.util.stream.Collectors;
@@ -248,9 +248,6 @@ class PackagedClientTest {
   }
 
   private static void await(Callable<Boolean> condition) throws Exception {
-    for (int tries = 0; !condition.call(); tries++) {
-      assertThat(tries).as("tries in two minutes").isLessThan(6000);
-      TimeUnit.MILLISECONDS.sleep(20);
-    }
+    Await.soon("the condition holds", () -> assertThat(condition.call()).isTrue());
   }
 }

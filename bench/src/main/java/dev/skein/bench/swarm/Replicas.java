@@ -56,6 +56,11 @@ final class Replicas implements AutoCloseable {
     Json.make(spec, path).add(member, JsonParser.parseString(json));
   }
 
+  /// Gives the service one route, before [#create].
+  void route(String json) {
+    spec.add("Routes", JsonParser.parseString("[" + json + "]"));
+  }
+
   void placeOn(DevNode node) {
     set("TaskTemplate.Placement", "Constraints", "[\"node.hostname==%s\"]".formatted(node.name()));
   }

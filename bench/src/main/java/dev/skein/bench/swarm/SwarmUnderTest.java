@@ -43,7 +43,7 @@ final class SwarmUnderTest implements AutoCloseable {
     Runtime.getRuntime().addShutdownHook(new Thread(this::closeOnExit));
   }
 
-  private boolean isDocker() {
+  boolean isDocker() {
     return launcher.endsWith("dockerd");
   }
 

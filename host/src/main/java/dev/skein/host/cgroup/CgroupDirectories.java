@@ -1,5 +1,6 @@
 package dev.skein.host.cgroup;
 
+import dev.skein.host.process.KernelText;
 import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcFs;
 import java.io.IOException;
@@ -57,19 +58,24 @@ final class CgroupDirectories {
 
   /// The number in a file, or the one after `key` in a file of key-value lines.
   static OptionalLong read(Path file, String key) throws IOException {
-    try {
-      for (var line : Files.readAllLines(file)) {
-        if (key.isEmpty()) {
-          return OptionalLong.of(Long.parseLong(line.strip()));
-        }
-        if (line.startsWith(key + " ")) {
-          return OptionalLong.of(Long.parseLong(line.substring(key.length() + 1).strip()));
-        }
-      }
-      return OptionalLong.empty();
-    } catch (NoSuchFileException e) {
-      return OptionalLong.empty();
-    }
+    return KernelText.read(file.toString()).after(key.isEmpty() ? "" : key + " ");
+  }
+
+  /// A task's usage from the counters that its cgroups have, and otherwise from its processes.
+  ///
+  /// @param cgroup lists the processes
+  static TaskUsage usage(
+      Path cgroup, OptionalLong cpuNanos, OptionalLong memory, long reclaimable, TaskUsage before)
+      throws IOException {
+    // A process must run to fork, to end or to use a disk.
+    var hasRested = cpuNanos.orElse(-1) == before.cpuTime().toNanos() && before.processes() > 0;
+    var fromProc = hasRested && memory.isPresent() ? before : SessionTree.usage(processes(cgroup));
+    return new TaskUsage(
+        cpuNanos.isPresent() ? Duration.ofNanos(cpuNanos.getAsLong()) : fromProc.cpuTime(),
+        memory.isPresent() ? Math.max(0, memory.getAsLong() - reclaimable) : fromProc.memoryBytes(),
+        fromProc.processes(),
+        fromProc.readBytes(),
+        fromProc.writtenBytes());
   }
 
   /// The live processes in the cgroup and all below it.
@@ -77,12 +83,12 @@ final class CgroupDirectories {
     var found = new ArrayList<Long>();
     for (var directory : tree(cgroup)) {
       try {
-        for (var line : Files.readAllLines(directory.resolve("cgroup.procs"))) {
-          found.add(Long.parseLong(line));
+        var listing = KernelText.read(directory + "/cgroup.procs");
+        for (; listing.hasMore(); listing.nextLine()) {
+          found.add(listing.number(0));
         }
       } catch (IOException e) {
-        // The cgroup was removed meanwhile (ENOENT, or ENODEV after it was opened), so it was
-        // empty.
+        // A cgroup that was removed after the file was opened (ENODEV) was empty.
         if (Files.exists(directory)) {
           throw e;
         }
@@ -146,7 +152,7 @@ final class CgroupDirectories {
   /// The names of the cgroups directly below.
   static Set<String> children(Path cgroup) throws IOException {
     var names = new HashSet<String>();
-    if (Files.isDirectory(cgroup)) {
+    if (hasChildren(cgroup)) {
       try (var entries = Files.newDirectoryStream(cgroup, Files::isDirectory)) {
         for (var entry : entries) {
           names.add(entry.getFileName().toString());
@@ -154,6 +160,15 @@ final class CgroupDirectories {
       }
     }
     return names;
+  }
+
+  /// Each child adds a link to the directory's own two. A listing would need a call for each file.
+  private static boolean hasChildren(Path cgroup) throws IOException {
+    try {
+      return (int) Files.getAttribute(cgroup, "unix:nlink") != 2 && Files.isDirectory(cgroup);
+    } catch (NoSuchFileException e) {
+      return false;
+    }
   }
 
   private static List<Path> tree(Path cgroup) throws IOException {

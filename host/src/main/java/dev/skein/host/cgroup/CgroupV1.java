@@ -159,20 +159,14 @@ final class CgroupV1 implements ProcessContainment {
   }
 
   @Override
-  public TaskUsage usage(String taskId, @Nullable ProcessId main) throws IOException {
-    var processes = processes(taskId, main);
-    var fromProc = SessionTree.usage(processes);
+  public TaskUsage usage(String taskId, @Nullable ProcessId main, TaskUsage before)
+      throws IOException {
     var cpu = CgroupDirectories.read(file(CPU_ACCOUNTING, taskId, "cpuacct.usage"), "");
     var memory = CgroupDirectories.read(file(MEMORY, taskId, "memory.usage_in_bytes"), "");
     var reclaimable =
         CgroupDirectories.read(file(MEMORY, taskId, "memory.stat"), "total_inactive_file")
             .orElse(0);
-    return new TaskUsage(
-        cpu.isPresent() ? Duration.ofNanos(cpu.getAsLong()) : fromProc.cpuTime(),
-        memory.isPresent() ? Math.max(0, memory.getAsLong() - reclaimable) : fromProc.memoryBytes(),
-        processes.size(),
-        fromProc.readBytes(),
-        fromProc.writtenBytes());
+    return CgroupDirectories.usage(directory(FREEZER, taskId), cpu, memory, reclaimable, before);
   }
 
   @Override

@@ -4,10 +4,10 @@ import dev.skein.host.process.ProcessId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -129,20 +129,15 @@ final class CgroupV2 implements ProcessContainment {
   }
 
   @Override
-  public TaskUsage usage(String taskId, @Nullable ProcessId main) throws IOException {
+  public TaskUsage usage(String taskId, @Nullable ProcessId main, TaskUsage before)
+      throws IOException {
     var cgroup = parent.resolve(taskId);
-    var processes = processes(taskId, main);
-    var fromProc = SessionTree.usage(processes);
     var cpu = CgroupDirectories.read(cgroup.resolve("cpu.stat"), "usage_usec");
     var memory = CgroupDirectories.read(cgroup.resolve("memory.current"), "");
     var reclaimable =
         CgroupDirectories.read(cgroup.resolve("memory.stat"), "inactive_file").orElse(0);
-    return new TaskUsage(
-        cpu.isPresent() ? Duration.ofNanos(cpu.getAsLong() * 1000) : fromProc.cpuTime(),
-        memory.isPresent() ? Math.max(0, memory.getAsLong() - reclaimable) : fromProc.memoryBytes(),
-        processes.size(),
-        fromProc.readBytes(),
-        fromProc.writtenBytes());
+    var cpuNanos = cpu.isPresent() ? OptionalLong.of(cpu.getAsLong() * 1000) : cpu;
+    return CgroupDirectories.usage(cgroup, cpuNanos, memory, reclaimable, before);
   }
 
   @Override

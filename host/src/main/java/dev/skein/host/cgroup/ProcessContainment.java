@@ -53,7 +53,10 @@ public sealed interface ProcessContainment permits CgroupV1, CgroupV2, SessionTr
   }
 
   /// The task's current usage.
-  TaskUsage usage(String taskId, @Nullable ProcessId main) throws IOException;
+  ///
+  /// @param before an earlier result, which spares a look at processes that have not run since; or
+  ///   else [TaskUsage#NONE]
+  TaskUsage usage(String taskId, @Nullable ProcessId main, TaskUsage before) throws IOException;
 
   /// Whether the kernel killed one of the task's processes for lack of memory.
   boolean oomKilled(String taskId) throws IOException;

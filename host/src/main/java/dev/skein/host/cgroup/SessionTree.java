@@ -68,7 +68,8 @@ final class SessionTree implements ProcessContainment {
   }
 
   @Override
-  public TaskUsage usage(String taskId, @Nullable ProcessId main) throws IOException {
+  public TaskUsage usage(String taskId, @Nullable ProcessId main, TaskUsage before)
+      throws IOException {
     return usage(measured().getOrDefault(taskId, List.of()));
   }
 
@@ -171,13 +172,13 @@ final class SessionTree implements ProcessContainment {
       if (stat.isPresent()) {
         ticks += stat.get().cpuTicks();
         pages += stat.get().residentPages();
-        var disk = ProcFs.fields(pid, "io");
-        read += Long.parseLong(disk.getOrDefault("read_bytes", "0"));
-        written += Long.parseLong(disk.getOrDefault("write_bytes", "0"));
+        var disk = ProcFs.text(pid + "/io");
+        read += disk.after("read_bytes:").orElse(0);
+        written += disk.after("write_bytes:").orElse(0);
       }
     }
     return new TaskUsage(
-        Duration.ofSeconds(1).multipliedBy(ticks).dividedBy(ProcFs.TICKS_PER_SECOND),
+        Duration.ofMillis(ticks * 1000 / ProcFs.TICKS_PER_SECOND),
         pages * PAGE_BYTES,
         pids.size(),
         read,

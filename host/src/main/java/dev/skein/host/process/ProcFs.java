@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /// Reads `/proc`. A process may end between any two reads, so results may be empty.
@@ -21,6 +22,7 @@ public final class ProcFs {
   public static final long TICKS_PER_SECOND = 100;
 
   private static final Path PROC = Path.of("/proc");
+  private static final Pattern TASK_LINK = Pattern.compile("(eth|gw)[0-9]+");
 
   private ProcFs() {}
 
@@ -43,14 +45,14 @@ public final class ProcFs {
 
   /// The process with this number, dead or alive, if there is one.
   public static Optional<ProcessStat> stat(long pid) {
-    return stat(PROC.resolve(Long.toString(pid)));
+    return stat("/proc/" + pid);
   }
 
   /// The [ProcessStat#state] of each of a process's threads.
   static String threadStates(long pid) {
     try (var threads = Files.list(PROC.resolve(pid + "/task"))) {
       return threads
-          .flatMap(thread -> stat(thread).stream())
+          .flatMap(thread -> stat(thread.toString()).stream())
           .map(thread -> String.valueOf(thread.state()))
           .collect(Collectors.joining());
     } catch (IOException | UncheckedIOException ended) {
@@ -58,10 +60,10 @@ public final class ProcFs {
     }
   }
 
-  private static Optional<ProcessStat> stat(Path directory) {
+  private static Optional<ProcessStat> stat(String directory) {
     try {
-      var bytes = Files.readAllBytes(directory.resolve("stat"));
-      return Optional.of(ProcessStat.parse(new String(bytes, StandardCharsets.ISO_8859_1)));
+      var line = KernelText.contents(directory + "/stat");
+      return line.isEmpty() ? Optional.empty() : Optional.of(ProcessStat.parse(line));
     } catch (IOException e) {
       return Optional.empty();
     }
@@ -86,6 +88,15 @@ public final class ProcFs {
       return Files.readAllLines(PROC.resolve(name));
     } catch (IOException e) {
       return List.of();
+    }
+  }
+
+  /// Works like [#table], for counters that are read often.
+  public static KernelText text(String name) {
+    try {
+      return KernelText.read("/proc/" + name);
+    } catch (IOException e) {
+      return new KernelText("");
     }
   }
 
@@ -142,14 +153,21 @@ public final class ProcFs {
 
   /// The traffic of a task's links to its networks and to its node; empty if it has ended.
   public static List<LinkTraffic> linkTraffic(long pid) {
-    // The columns: the link's name, eight for receiving, eight for sending. Bytes come first.
-    return table(pid + "/net/dev").stream()
-        .map(line -> line.strip().split("[:\\s]+", -1))
-        .filter(columns -> columns[0].matches("(eth|gw)[0-9]+"))
-        .map(
-            columns ->
-                new LinkTraffic(columns[0], Long.parseLong(columns[1]), Long.parseLong(columns[9])))
-        .toList();
+    var links = linkTraffic(text(pid + "/net/dev"));
+    links.removeIf(link -> !TASK_LINK.matcher(link.name()).matches());
+    return links;
+  }
+
+  /// The traffic of all links in a table `net/dev`.
+  public static List<LinkTraffic> linkTraffic(KernelText table) {
+    var links = new ArrayList<LinkTraffic>();
+    // Two lines of headings come first.
+    table.nextLine();
+    for (table.nextLine(); table.hasMore(); table.nextLine()) {
+      // The columns: the link's name, eight for receiving, eight for sending. Bytes come first.
+      links.add(new LinkTraffic(table.word(0), table.number(0), table.number(7)));
+    }
+    return links;
   }
 
   /// Whether a process lives in another network namespace than this one; false if that is unknown.

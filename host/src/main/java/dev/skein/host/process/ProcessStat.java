@@ -35,18 +35,15 @@ public record ProcessStat(
   static ProcessStat parse(String line) {
     var close = line.lastIndexOf(')');
     var pid = Long.parseLong(line, 0, line.indexOf(' '), 10);
-    var fields = line.substring(close + 2).split(" ", -1);
+    var fields = new KernelText(line.substring(close + 2));
     return new ProcessStat(
         pid,
-        fields[0].charAt(0),
-        Long.parseLong(fields[1]),
-        Long.parseLong(fields[3]),
-        Long.parseLong(fields[11])
-            + Long.parseLong(fields[12])
-            + Long.parseLong(fields[13])
-            + Long.parseLong(fields[14]),
-        Integer.parseInt(fields[16]),
-        Long.parseLong(fields[19]),
-        Long.parseLong(fields[21].strip()));
+        fields.word(0).charAt(0),
+        fields.number(0),
+        fields.number(1),
+        fields.number(7) + fields.number(0) + fields.number(0) + fields.number(0),
+        (int) fields.number(1),
+        fields.number(2),
+        fields.number(1));
   }
 }

@@ -38,12 +38,14 @@ class CgroupV2Test {
       var process = startIn(cgroups.getFirst());
       assertThat(containment.killAll("other", null, LIMIT)).isTrue();
       assertThat(containment.processes("task", null)).hasSize(21);
-      assertThat(containment.usage("task", null).processes()).isEqualTo(21);
-      assertThat(containment.usage("task", null).cpuTime()).isPositive();
-      assertThat(containment.usage("task", null).memoryBytes()).isPositive();
+      assertThat(containment.usage("task", null, TaskUsage.NONE).processes()).isEqualTo(21);
+      assertThat(containment.usage("task", null, TaskUsage.NONE).cpuTime()).isPositive();
+      assertThat(containment.usage("task", null, TaskUsage.NONE).memoryBytes()).isPositive();
 
+      var before = containment.usage("task", null, TaskUsage.NONE);
       assertThat(containment.killAll("task", null, LIMIT)).isTrue();
       assertThat(containment.processes("task", null)).isEmpty();
+      assertThat(containment.usage("task", null, before).processes()).isZero();
       assertThat(process.waitFor()).isEqualTo(137);
       assertThat(containment.traces().taskIds()).containsExactly("task");
     } finally {
@@ -51,6 +53,31 @@ class CgroupV2Test {
       assertThat(containment.traces().taskIds()).isEmpty();
       containment.tidy();
     }
+  }
+
+  @Test
+  void processesInNestedCgroupsAreCountedAgainOnlyAfterOneHasRun(@TempDir Path top)
+      throws Exception {
+    var containment =
+        ContainmentDetector.v2(List.of("c " + top + " cgroup2 rw"), "b").orElseThrow();
+    var cgroup = containment.create("task", CgroupLimits.NONE).getFirst();
+    var nested = Files.createDirectory(cgroup.resolve("nested"));
+    var process = ProcessHandle.current().pid() + "\n";
+    Files.writeString(nested.resolve("cgroup.procs"), process);
+    Files.writeString(cgroup.resolve("cpu.stat"), "usage_usec 7\nuser_usec 1\n");
+    Files.writeString(cgroup.resolve("memory.current"), "900\n");
+    var first = containment.usage("task", null, TaskUsage.NONE);
+    assertThat(first.processes()).isOne();
+    assertThat(first.cpuTime()).hasNanos(7_000);
+
+    Files.writeString(cgroup.resolve("cgroup.procs"), process);
+    Files.writeString(cgroup.resolve("memory.stat"), "inactive_anon 1\ninactive_file 100\n");
+    var rested = containment.usage("task", null, first);
+    assertThat(rested.processes()).isOne();
+    assertThat(rested.memoryBytes()).isEqualTo(800);
+
+    Files.writeString(cgroup.resolve("cpu.stat"), "usage_usec 8\n");
+    assertThat(containment.usage("task", null, rested).processes()).isEqualTo(2);
   }
 
   @Test

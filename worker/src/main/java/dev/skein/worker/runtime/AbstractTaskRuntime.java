@@ -3,7 +3,6 @@ package dev.skein.worker.runtime;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.cgroup.TaskUsage;
-import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
@@ -198,16 +197,7 @@ public abstract class AbstractTaskRuntime<T extends StartedTask> implements Task
 
   @Override
   public TaskUsage usage(String taskId) throws IOException {
-    var task = find(taskId);
-    var usage = task.runs() ? services.containment().usage(taskId, task.main()) : TaskUsage.NONE;
-    var pid = task.sharedView().pid();
-    if (!task.runs() || !ProcFs.hasOwnNetwork(pid)) {
-      return usage;
-    }
-    var links = ProcFs.linkTraffic(pid);
-    return usage.withLinks(
-        links.stream().mapToLong(ProcFs.LinkTraffic::receivedBytes).sum(),
-        links.stream().mapToLong(ProcFs.LinkTraffic::sentBytes).sum());
+    return find(taskId).usage();
   }
 
   @Override

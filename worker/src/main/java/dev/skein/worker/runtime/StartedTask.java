@@ -1,6 +1,8 @@
 package dev.skein.worker.runtime;
 
 import dev.skein.host.cgroup.Freezer;
+import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.TaskLog;
@@ -33,6 +35,7 @@ public abstract class StartedTask {
   private final RunningTask shared;
   private Freezer.@Nullable Freeze freeze;
   private int fences;
+  private volatile TaskUsage lastUsage = TaskUsage.NONE;
 
   /// @param pid the main process, or 0 if unknown
   protected StartedTask(TaskSpec spec, long pid, TaskLog log, RuntimeDependencies services)
@@ -83,6 +86,26 @@ public abstract class StartedTask {
   /// The node's numbers of the task's processes.
   public List<Long> processes() throws IOException {
     return services.containment().processes(id(), main());
+  }
+
+  /// See [TaskRuntime#usage].
+  TaskUsage usage() throws IOException {
+    if (!runs()) {
+      return TaskUsage.NONE;
+    }
+    var before = lastUsage;
+    var usage = services.containment().usage(id(), main(), before);
+    if (before.links() != null || ProcFs.hasOwnNetwork(shared.pid())) {
+      var received = 0L;
+      var sent = 0L;
+      for (var link : ProcFs.linkTraffic(shared.pid())) {
+        received += link.receivedBytes();
+        sent += link.sentBytes();
+      }
+      usage = usage.withLinks(received, sent);
+    }
+    lastUsage = usage;
+    return usage;
   }
 
   synchronized Freezer.Freeze prepareFreeze(Duration limit) throws IOException {

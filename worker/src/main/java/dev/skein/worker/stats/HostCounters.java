@@ -1,7 +1,7 @@
 package dev.skein.worker.stats;
 
+import dev.skein.host.process.KernelText;
 import dev.skein.host.process.ProcFs;
-import java.util.List;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 
@@ -22,7 +22,6 @@ record HostCounters(
     long sentBytes) {
   private static final long NANOS_PER_TICK = 1_000_000_000 / ProcFs.TICKS_PER_SECOND;
   private static final long SECTOR_BYTES = 512;
-  private static final Pattern SPACES = Pattern.compile("\\s+");
 
   /// Matches partitions and stacked devices, whose traffic the underlying disks count.
   private static final Pattern NO_DISK =
@@ -30,57 +29,35 @@ record HostCounters(
 
   /// Reads the kernel's tables; missing values are 0.
   static HostCounters read() {
-    return of(ProcFs::table);
+    return of(ProcFs::text);
   }
 
-  /// @param table returns the lines of a table by its name below `/proc`
-  static HostCounters of(Function<String, List<String>> table) {
-    var cpu = 0L;
-    for (var line : table.apply("stat")) {
-      if (line.startsWith("cpu ")) {
-        cpu = busyTicks(SPACES.split(line.strip(), -1)) * NANOS_PER_TICK;
-      }
-    }
-    var memory = 0L;
-    for (var line : table.apply("meminfo")) {
-      if (line.startsWith("MemTotal:")) {
-        memory += kibibytes(line);
-      } else if (line.startsWith("MemAvailable:")) {
-        memory -= kibibytes(line);
-      }
-    }
+  /// @param table returns a table by its name below `/proc`
+  static HostCounters of(Function<String, KernelText> table) {
+    var times = table.apply("stat");
+    // User, nice, system, irq and softirq time. Idle, I/O wait and stolen time don't count.
+    var ticks =
+        times.number(1) + times.number(0) + times.number(0) + times.number(2) + times.number(0);
+    var sizes = table.apply("meminfo");
+    var kibibytes = sizes.after("MemTotal:").orElse(0) - sizes.after("MemAvailable:").orElse(0);
     var read = 0L;
     var written = 0L;
-    for (var line : table.apply("diskstats")) {
-      var fields = SPACES.split(line.strip(), -1);
-      if (fields.length > 9 && !NO_DISK.matcher(fields[2]).matches()) {
-        read += Long.parseLong(fields[5]) * SECTOR_BYTES;
-        written += Long.parseLong(fields[9]) * SECTOR_BYTES;
+    var noDisk = NO_DISK.matcher("");
+    for (var disks = table.apply("diskstats"); disks.hasMore(); disks.nextLine()) {
+      if (!noDisk.reset(disks.word(2)).matches()) {
+        read += disks.number(2) * SECTOR_BYTES;
+        written += disks.number(3) * SECTOR_BYTES;
       }
     }
     var received = 0L;
     var sent = 0L;
-    for (var line : table.apply("net/dev")) {
-      var colon = line.indexOf(':');
-      if (colon >= 0 && !line.substring(0, colon).strip().equals("lo")) {
-        var fields = SPACES.split(line.substring(colon + 1).strip(), -1);
-        received += Long.parseLong(fields[0]);
-        sent += Long.parseLong(fields[8]);
+    for (var link : ProcFs.linkTraffic(table.apply("net/dev"))) {
+      if (!link.name().equals("lo")) {
+        received += link.receivedBytes();
+        sent += link.sentBytes();
       }
     }
-    return new HostCounters(cpu, Math.max(0, memory), read, written, received, sent);
-  }
-
-  /// User, nice, system, irq and softirq time. Idle, I/O wait and stolen time don't count.
-  private static long busyTicks(String[] fields) {
-    var busy = 0L;
-    for (var field : new int[] {1, 2, 3, 6, 7}) {
-      busy += field < fields.length ? Long.parseLong(fields[field]) : 0;
-    }
-    return busy;
-  }
-
-  private static long kibibytes(String line) {
-    return Long.parseLong(SPACES.split(line.strip(), -1)[1]) << 10;
+    return new HostCounters(
+        ticks * NANOS_PER_TICK, Math.max(0, kibibytes) << 10, read, written, received, sent);
   }
 }

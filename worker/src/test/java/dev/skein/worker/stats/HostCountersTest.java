@@ -2,7 +2,7 @@ package dev.skein.worker.stats;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.List;
+import dev.skein.host.process.KernelText;
 import org.junit.jupiter.api.Test;
 
 /// The kernel's tables as text. What is expected is said in the kernel's own units.
@@ -12,7 +12,8 @@ final class HostCountersTest {
   private static final long KIB = 1024;
 
   private static HostCounters of(String table, String... lines) {
-    return HostCounters.of(name -> name.equals(table) ? List.of(lines) : List.of());
+    return HostCounters.of(
+        name -> new KernelText(name.equals(table) ? String.join("\n", lines) : ""));
   }
 
   @Test
@@ -72,7 +73,8 @@ final class HostCountersTest {
 
   @Test
   void whatTheKernelDoesNotHaveIsNothing() {
-    assertThat(HostCounters.of(name -> List.of())).isEqualTo(new HostCounters(0, 0, 0, 0, 0, 0));
+    assertThat(HostCounters.of(name -> new KernelText("")))
+        .isEqualTo(new HostCounters(0, 0, 0, 0, 0, 0));
     // A kernel of a container may know the one and not the other.
     assertThat(of("meminfo", "MemAvailable:   400 kB").memoryBytes()).isZero();
   }

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Records when the logs of running tasks grow, limits their size and wakes their followers. One
-/// thread, idle while nothing is written.
+/// thread, which sleeps while nothing is written, unless [FullDiskWatch] has a log to look after.
 ///
 /// File notifications tell which log grew. A busy log would cause one for each write, so its
 /// notifications are turned off, and its size is checked every [#NOTE_PERIOD] until it has been
@@ -44,7 +44,7 @@ public final class LogRotator implements AutoCloseable {
   private final InstantSource clock;
   private final WatchService watches;
   private final Set<TaskLog> running = ConcurrentHashMap.newKeySet();
-  /// This map's lock also guards `keys` and changes of `running`.
+  /// This map's lock also guards `keys`, `asleep` and changes of `running`.
   private final Map<WatchKey, TaskLog> watched = new HashMap<>();
 
   private final Map<TaskLog, WatchKey> keys = new HashMap<>();
@@ -55,6 +55,10 @@ public final class LogRotator implements AutoCloseable {
   private final FullDiskWatch fullDisk = new FullDiskWatch();
   private final CountDownLatch closing = new CountDownLatch(1);
   private final Thread thread;
+
+  /// Whether the thread waits without a limit. Only then may it be interrupted, because an
+  /// interrupt also closes a file that it writes.
+  private boolean asleep;
 
   /// Starts the rotator's thread.
   public LogRotator(LogPolicy policy, InstantSource clock) throws IOException {
@@ -76,6 +80,11 @@ public final class LogRotator implements AutoCloseable {
     running.add(log);
     fullDisk.resume(log);
     watch(log);
+    synchronized (watched) {
+      if (asleep) {
+        thread.interrupt();
+      }
+    }
     return log;
   }
 
@@ -145,8 +154,7 @@ public final class LogRotator implements AutoCloseable {
   private void run() {
     try {
       while (closing.getCount() > 0) {
-        var first = polled.isEmpty() ? watches.poll(1, TimeUnit.SECONDS) : watches.poll();
-        for (var log : noticed(first)) {
+        for (var log : noticed(polled.isEmpty() ? awaitNotice() : watches.poll())) {
           observe(log);
         }
         for (var log : polled.keySet()) {
@@ -159,6 +167,25 @@ public final class LogRotator implements AutoCloseable {
       }
     } catch (ClosedWatchServiceException | InterruptedException e) {
       // The rotator was closed.
+    }
+  }
+
+  /// Null when it is time to look at the disk, or at a new log.
+  private @Nullable WatchKey awaitNotice() {
+    boolean unlimited;
+    synchronized (watched) {
+      unlimited = polled.isEmpty() && running.stream().allMatch(TaskLog::isRelayed);
+      asleep = unlimited;
+    }
+    try {
+      return unlimited ? watches.take() : watches.poll(1, TimeUnit.SECONDS);
+    } catch (InterruptedException e) {
+      return null;
+    } finally {
+      synchronized (watched) {
+        asleep = false;
+        var _ = Thread.interrupted();
+      }
     }
   }
 

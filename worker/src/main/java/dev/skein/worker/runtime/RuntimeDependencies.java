@@ -4,6 +4,7 @@ import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.ProcessWatcher;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.runtime.log.LogPolicy;
@@ -15,6 +16,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +27,7 @@ import org.slf4j.LoggerFactory;
 ///
 /// @param tasksDirectory has a [TaskDirectory] for each task
 /// @param bootId the machine's current boot; tasks from an earlier one no longer run
+/// @param ends the pending results of [#endOf]
 /// @param clock dates log lines and exits
 /// @param closed set when the runtime is closed and must no longer act on tasks
 public record RuntimeDependencies(
@@ -30,6 +35,7 @@ public record RuntimeDependencies(
     String bootId,
     ProcessContainment containment,
     ProcessWatcher watcher,
+    Map<ProcessId, CompletableFuture<Void>> ends,
     LogRotator logs,
     InstantSource clock,
     AtomicBoolean closed) {
@@ -50,6 +56,7 @@ public record RuntimeDependencies(
           bootId,
           containment,
           watcher,
+          new ConcurrentHashMap<>(),
           new LogRotator(logs, clock),
           clock,
           new AtomicBoolean());
@@ -61,6 +68,27 @@ public record RuntimeDependencies(
 
   public TaskDirectory directory(String taskId) {
     return new TaskDirectory(tasksDirectory.resolve(taskId));
+  }
+
+  /// Completes when a process that serves many tasks has ended, or can't be watched.
+  public CompletableFuture<Void> endOf(ProcessId process) throws IOException {
+    var end = new CompletableFuture<Void>();
+    var known = ends.putIfAbsent(process, end);
+    if (known != null) {
+      return known;
+    }
+    Runnable gone =
+        () -> {
+          ends.remove(process);
+          end.complete(null);
+        };
+    try {
+      watcher.watch(process, gone);
+    } catch (IOException e) {
+      gone.run();
+      throw e;
+    }
+    return end;
   }
 
   /// Returns what freezes a task, which need not have started.

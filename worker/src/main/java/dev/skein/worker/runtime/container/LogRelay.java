@@ -3,6 +3,7 @@ package dev.skein.worker.runtime.container;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Pipe;
+import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.worker.runtime.RuntimeDependencies;
@@ -19,14 +20,16 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The process that copies one output stream of a container from a FIFO to its log: `relay.sh`.
+/// The copy of one output stream of a container from a FIFO to its log. The [SharedRelay] makes it,
+/// or else a process of its own, `relay.sh`.
 ///
 /// containerd's shim could write the log itself, but it stops for good at its first error, and the
 /// container then blocks. The relay drops output instead. It needs no daemon, because a full disk
@@ -34,7 +37,7 @@ import org.slf4j.LoggerFactory;
 final class LogRelay {
 
   private static final Logger LOG = LoggerFactory.getLogger(LogRelay.class);
-  private static final String SCRIPT = script();
+  private static final String SCRIPT = script("relay.sh");
   private static final String MARK = "SKEIN_RELAY";
   private static final Duration RETRY = Duration.ofSeconds(1);
 
@@ -42,7 +45,7 @@ final class LogRelay {
   private static final Duration END_LIMIT = Duration.ofSeconds(10);
 
   private static final String ENDED = "ended";
-  private static final Pattern RUNS = Pattern.compile("runs +(\\d{1,9}) +(\\d{1,18})\n");
+  private static final Pattern RUNS = Pattern.compile("(?:runs|node) +(\\d{1,9}) +(\\d{1,18})\n");
   private static final int RECORD_BYTES_MAX = 64;
 
   private final TaskDirectory directory;
@@ -50,10 +53,14 @@ final class LogRelay {
   private final LogStream stream;
   private final Path fifo;
 
-  /// `runs PID START`; the relay overwrites its beginning with [#ENDED].
+  /// `runs PID START`, or `node PID START` for the shared relay. The relay overwrites its beginning
+  /// with [#ENDED].
   private final Path record;
 
-  private final CountDownLatch ended = new CountDownLatch(1);
+  /// Completes when nobody waits for the output any more.
+  private final CompletableFuture<Void> over = new CompletableFuture<>();
+
+  private volatile @Nullable Pipe held;
 
   LogRelay(TaskDirectory directory, TaskLog log, LogStream stream) {
     this.directory = directory;
@@ -63,8 +70,8 @@ final class LogRelay {
     record = directory.path().resolve(stream.fileName() + ".relay");
   }
 
-  private static String script() {
-    try (var source = Objects.requireNonNull(LogRelay.class.getResourceAsStream("relay.sh"))) {
+  static String script(String name) {
+    try (var source = Objects.requireNonNull(LogRelay.class.getResourceAsStream(name))) {
       return new String(source.readAllBytes(), StandardCharsets.UTF_8);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -92,10 +99,14 @@ final class LogRelay {
   Pipe start() throws IOException {
     var writer = Pipe.to(exists() ? fifo : Pipe.makeFifo(fifo));
     try {
-      var id = launch();
-      // In place and always of one length, so that it also works on a full disk.
-      Files.writeString(
-          record, "runs %9d %18d\n".formatted(id.pid(), id.startTicks()), StandardOpenOption.WRITE);
+      var file = directory.log().resolve(stream.fileName());
+      var paths = Stream.of(fifo, file, record, log.lossFile()).map(Path::toString).toList();
+      if (!SharedRelay.take(directory.path().resolve("../..").normalize(), paths)) {
+        var id = launch(file);
+        // In place and always of one length, so that it also works on a full disk.
+        var line = "runs %9d %18d\n".formatted(id.pid(), id.startTicks());
+        Files.writeString(record, line, StandardOpenOption.WRITE);
+      }
       return writer;
     } catch (IOException e) {
       writer.close();
@@ -103,20 +114,24 @@ final class LogRelay {
     }
   }
 
-  private ProcessId launch() throws IOException {
-    var file = directory.log().resolve(stream.fileName());
-    // The script travels in the environment, to keep process lists readable.
-    var builder =
-        new ProcessBuilder("setsid", "/bin/sh", "-c", "eval \"$SCRIPT\"", "skein-log-relay")
-            .directory(Path.of("/").toFile())
-            .redirectInput(fifo.toFile())
-            .redirectErrorStream(true);
+  /// Prepares a relay's process. The script travels in the environment, to keep process lists
+  /// readable.
+  static ProcessBuilder builder(List<String> interpreter, String script, Path mark) {
+    var builder = new ProcessBuilder("setsid").directory(Path.of("/").toFile());
+    builder.command().addAll(interpreter);
+    builder.command().add("skein-log-relay");
+    builder.environment().keySet().retainAll(List.of("PATH"));
+    builder.environment().put("SCRIPT", script);
+    builder.environment().put(MARK, mark.toString());
+    return builder.redirectErrorStream(true);
+  }
+
+  private ProcessId launch(Path file) throws IOException {
+    var builder = builder(List.of("/bin/sh", "-c", "eval \"$SCRIPT\""), SCRIPT, fifo);
     builder
+        .redirectInput(fifo.toFile())
         .command()
         .addAll(List.of(file.toString(), record.toString(), log.lossFile().toString()));
-    builder.environment().keySet().retainAll(List.of("PATH"));
-    builder.environment().put("SCRIPT", SCRIPT);
-    builder.environment().put(MARK, fifo.toString());
     try (var reader = DaemonPriority.start(builder).inputReader()) {
       var line = Objects.requireNonNullElse(reader.readLine(), "no answer");
       var process =
@@ -128,41 +143,45 @@ final class LogRelay {
     }
   }
 
-  /// Replaces the relay whenever it is killed, until its stream has ended.
+  /// Replaces the relay whenever it is killed, until [#awaitEnd] has returned.
   void watch(RuntimeDependencies services) {
     try {
-      var runs = RUNS.matcher(read());
-      if (runs.matches()) {
-        var id = new ProcessId(Long.parseLong(runs.group(1)), Long.parseLong(runs.group(2)));
-        services.watcher().watch(id, () -> gone(services));
-        return;
-      }
+      // A FIFO loses its content with its last descriptor, and the shim may go before a new relay
+      // has come.
+      held = Pipe.from(fifo);
     } catch (IOException e) {
-      LOG.warn("cannot watch the log relay of task {}: {}", directory.id(), e.getMessage());
+      LOG.warn("cannot hold the output of task {}: {}", directory.id(), e.getMessage());
     }
-    Thread.ofVirtual().name("log-relay").start(() -> gone(services));
+    Thread.ofVirtual().name("log-relay").start(() -> keep(services));
   }
 
-  private void gone(RuntimeDependencies services) {
-    while (!services.closed().get()) {
+  private void keep(RuntimeDependencies services) {
+    while (!over.isDone() && !services.closed().get()) {
       try {
-        if (!exists() || read().startsWith(ENDED)) {
-          break;
+        var runs = RUNS.matcher(read());
+        if (runs.matches()) {
+          var id = new ProcessId(Long.parseLong(runs.group(1)), Long.parseLong(runs.group(2)));
+          CompletableFuture.anyOf(services.endOf(id), over).join();
+        }
+        if (over.isDone() || services.closed().get() || hasEnded()) {
+          return;
         }
         LOG.warn("the log relay of task {} is gone and is started again", directory.id());
-        // Two readers would mix up the output.
-        new ProcessTree(MARK + "=" + fifo, null).kill();
+        if (!read().startsWith("node")) {
+          // Its `cat` may be left, and two readers would mix up the output.
+          new ProcessTree(MARK + "=" + fifo, null).kill();
+        }
         start().close();
-        // Not at once, in case each relay dies at its start.
-        LockSupport.parkNanos(RETRY.toNanos());
-        watch(services);
-        return;
       } catch (IOException e) {
         LOG.warn("task {} has no log relay: {}", directory.id(), e.getMessage());
-        LockSupport.parkNanos(RETRY.toNanos());
       }
+      // Not at once, in case each relay dies at its start.
+      LockSupport.parkNanos(RETRY.toNanos());
     }
-    ended.countDown();
+  }
+
+  private boolean hasEnded() throws IOException {
+    return !exists() || read().startsWith(ENDED);
   }
 
   private String read() throws IOException {
@@ -175,12 +194,13 @@ final class LogRelay {
 
   /// Waits until all output is in the log. Call it after [#watch], when the shim is gone.
   void awaitEnd() {
-    try {
-      if (!ended.await(END_LIMIT.toMillis(), TimeUnit.MILLISECONDS)) {
+    try (var _ = held) {
+      if (!Polling.until(END_LIMIT, this::hasEnded)) {
         LOG.warn("the end of the output of task {} is not in its log yet", directory.id());
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+    } catch (IOException e) {
+      LOG.warn("the log of task {} may lack its end: {}", directory.id(), e.getMessage());
     }
+    over.complete(null);
   }
 }

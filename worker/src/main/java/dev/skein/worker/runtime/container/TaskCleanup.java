@@ -117,5 +117,6 @@ final class TaskCleanup {
     }
     engine.purge();
     FileTree.delete(services.tasksDirectory());
+    Files.deleteIfExists(services.tasksDirectory().resolveSibling(SharedRelay.SOCKET));
   }
 }

@@ -44,6 +44,7 @@ public final class LogRotator implements AutoCloseable {
   private final InstantSource clock;
   private final WatchService watches;
   private final Set<TaskLog> running = ConcurrentHashMap.newKeySet();
+
   /// This map's lock also guards `keys`, `asleep` and changes of `running`.
   private final Map<WatchKey, TaskLog> watched = new HashMap<>();
 

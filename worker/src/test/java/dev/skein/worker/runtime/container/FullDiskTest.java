@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
+import dev.skein.host.process.Signal;
+import dev.skein.host.process.Signals;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.log.LogPolicy;
@@ -18,9 +20,12 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /// Logs on a small disk of their own, with a real containerd.
 @Tag("root")
@@ -88,16 +93,35 @@ class FullDiskTest {
     return lines(id).stream().filter(line -> line.startsWith("skein: output is missing")).count();
   }
 
-  private static List<ProcessStat> relays(String id) throws IOException {
-    var directory = lab.directoryOf(id).path();
+  private static List<ProcessStat> relays() throws IOException {
     return ProcFs.processes().stream()
-        .filter(
-            it -> ProcFs.variable(it.pid(), "SKEIN_RELAY").orElse("").startsWith(directory + "/"))
+        .filter(it -> ProcFs.variable(it.pid(), "SKEIN_RELAY").orElse("").startsWith(disk() + "/"))
         .toList();
   }
 
-  @Test
-  void promptsReachTheLogWithoutTheEndOfTheirLine() throws Exception {
+  enum Relay {
+    SHARED,
+    SHELL
+  }
+
+  /// The shared relay can't start while a directory is in the place of its socket.
+  private static void use(Relay relay) throws IOException {
+    var socket = disk().resolve(SharedRelay.SOCKET);
+    Files.deleteIfExists(socket);
+    if (relay == Relay.SHELL) {
+      Files.createDirectory(socket);
+    }
+  }
+
+  @AfterEach
+  void noRelayIsLeft() throws Exception {
+    ContainerLab.await(() -> relays().isEmpty());
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void promptsReachTheLogWithoutTheEndOfTheirLine(Relay relay) throws Exception {
+    use(relay);
     var script =
         "printf 'one> '; until [ -e /next ]; do sleep 0.01; done; printf 'two> '; sleep 1000";
     lab.run(ContainerLab.script("prompt", lab.image, "", script));
@@ -108,8 +132,11 @@ class FullDiskTest {
     lab.runtime().remove("prompt");
   }
 
-  @Test
-  void containersGoOnWithoutSpaceAndWithoutADaemonAndTheirLogsShowTheGap() throws Exception {
+  @ParameterizedTest
+  @EnumSource
+  void containersGoOnWithoutSpaceAndWithoutADaemonAndTheirLogsShowTheGap(Relay relay)
+      throws Exception {
+    use(relay);
     var ids = List.of("plain", "terminal");
     for (var id : ids) {
       lab.run(ContainerLab.script(id, lab.image, "tty: " + id.equals("terminal"), TALKER));
@@ -136,35 +163,39 @@ class FullDiskTest {
           .singleElement()
           .asString()
           .contains("the log could not be written");
-      assertThat(relays(id)).isEmpty();
       lab.runtime().remove(id);
     }
   }
 
-  @Test
-  void aContainerEndsWhileTheDiskIsFull() throws Exception {
+  @ParameterizedTest
+  @EnumSource
+  void aContainerEndsWhileTheDiskIsFull(Relay relay) throws Exception {
+    use(relay);
     var task = lab.shell("ends", TALKER + "exit 5");
     var filler = fill();
     try {
       flood("ends");
       Files.createFile(lab.root("ends").resolve("end"));
       assertThat(ContainerLab.exitOf(task).code()).isEqualTo(5);
-      assertThat(relays("ends")).isEmpty();
     } finally {
       Files.delete(filler);
       lab.runtime().remove("ends");
     }
   }
 
-  @Test
-  void aKilledRelayIsReplacedAndNothingIsLost() throws Exception {
+  @ParameterizedTest
+  @EnumSource
+  void aKilledRelayIsReplacedAndNothingIsLost(Relay relay) throws Exception {
+    use(relay);
     lab.shell("orphan", TALKER);
     lab.awaitLine("orphan", "before");
+    assertThat(relays()).hasSize(relay == Relay.SHARED ? 1 : 4);
+    var mark =
+        relay == Relay.SHARED
+            ? disk().resolve(SharedRelay.SOCKET)
+            : lab.directoryOf("orphan").path().resolve("stdout.fifo");
     lab.withoutRuntime(
-        () -> {
-          var fifo = lab.directoryOf("orphan").path().resolve("stdout.fifo");
-          assertThat(new ProcessTree("SKEIN_RELAY=" + fifo, null).kill()).isTrue();
-        });
+        () -> assertThat(new ProcessTree("SKEIN_RELAY=" + mark, null).kill()).isTrue());
 
     var task = Objects.requireNonNull(lab.runtime().adopt().get("orphan"));
     flood("orphan");
@@ -175,7 +206,28 @@ class FullDiskTest {
   }
 
   @Test
+  void theSharedRelayIsReplacedWhileTheDiskIsFull() throws Exception {
+    use(Relay.SHARED);
+    var task = lab.shell("replaced", TALKER);
+    lab.awaitLine("replaced", "before");
+    var filler = fill();
+    try {
+      Signals.send(relays().getFirst().id(), Signal.KILL);
+      flood("replaced");
+      assertThat(relays()).hasSize(1);
+    } finally {
+      Files.delete(filler);
+    }
+    ContainerLab.await(() -> gaps("replaced") == 2);
+    Files.createFile(lab.root("replaced").resolve("end"));
+    ContainerLab.exitOf(task);
+    assertThat(lines("replaced")).contains("after");
+    lab.runtime().remove("replaced");
+  }
+
+  @Test
   void aOneOffWithATerminalThatStartsAgainAppendsToItsLog() throws Exception {
+    use(Relay.SHARED);
     var id = "a".repeat(64);
     var spec = ContainerLab.script(id, lab.image, "tty: true", "echo run");
     ContainerLab.exitOf(lab.run(spec));

@@ -370,7 +370,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
 
   private void converge(boolean repair) {
     var answer = unanswered.getAndSet(null);
-    if (!table.networks().isEmpty()) {
+    if (!table.networks().isEmpty() && table.peers().size() > 1) {
       watch.start();
     }
     try {

@@ -7,8 +7,11 @@ import static dev.skein.overlay.Hosts.get;
 import static dev.skein.overlay.Hosts.isCutOff;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.net.Firewall;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.net.NetworkChanges;
 import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.proto.v1.Diagnosis;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -45,8 +48,14 @@ final class RepairAsRootTest {
             Map.entry(a, "ip link delete eth0"),
             Map.entry(a, "ip link delete gw0"),
             Map.entry(a, "nft flush table inet skein"),
+            Map.entry(host.own(), "ip route flush root " + Uplinks.RANGE),
+            Map.entry(host.own(), "sysctl net.ipv4.ip_forward=0"),
             Map.entry(host.own(), "nft flush ruleset"),
             Map.entry(host.own(), "iptables -P FORWARD DROP"))) {
+      // The first repairs still see the node's own changes. After them, only news causes a listing.
+      for (var i = 0; i < 3; i++) {
+        hosts.pass(NodeNetworks.REPAIR_PERIOD);
+      }
       damage.getKey().run(damage.getValue().formatted(tunnel).split(" "));
       a.ip(List.of("neigh flush all"));
       assertThat(isCutOff(a, "10.0.1.9") || isCutOff(a, STRANGER)).as(damage.getValue()).isTrue();
@@ -57,6 +66,25 @@ final class RepairAsRootTest {
           () -> !isCutOff(a, "10.0.1.9") && !isCutOff(a, STRANGER));
     }
     assertThat(host.networks.diagnose().getFindingsList()).allMatch(Diagnosis.Finding::getPassed);
+  }
+
+  @Test
+  void repairsOfAnUntouchedNodeFindNoNewsAndMakeNone() throws IOException {
+    hosts.network("net", "10.0.1.0/24");
+    var host = hosts.host();
+    host.task("a", "net", "10.0.1.2/24");
+    try (var routes = new NetworkChanges(host.own(), NetworkChanges.ROUTES);
+        var entries = new NetworkChanges(host.bridges(), NetworkChanges.NEIGHBOURS)) {
+      assertThat(List.of(routes.any(), entries.any())).containsOnly(true);
+
+      await(
+          "a quiet repair",
+          () -> {
+            var filter = Firewall.version(host.own());
+            hosts.pass(NodeNetworks.REPAIR_PERIOD);
+            return !routes.any() && !entries.any() && Firewall.version(host.own()).equals(filter);
+          });
+    }
   }
 
   @Test

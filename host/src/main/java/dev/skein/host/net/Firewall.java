@@ -2,10 +2,9 @@ package dev.skein.host.net;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.skein.host.process.KernelText;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -23,7 +22,7 @@ public final class Firewall {
 
   private static final String OUR_TABLES = "skein_";
   private static final String LEGACY = "iptables-legacy";
-  private static final Path LEGACY_TABLES = Path.of("/proc/thread-self/net/ip_tables_names");
+  private static final String LEGACY_TABLES = "/proc/thread-self/net/ip_tables_names";
 
   /// Its chains accept by policy, but end with a rule that rejects.
   private static final String FIREWALLD = "inet firewalld filter_";
@@ -45,6 +44,15 @@ public final class Firewall {
   public static boolean openAll(Namespace host, String prefix) throws IOException {
     openHook(host, FORWARD, prefix);
     return openHook(host, INPUT, prefix).contains(FIREWALLD + INPUT) && isTrusted(host, prefix);
+  }
+
+  /// Returns a value that equals an earlier one only if no table of nftables has changed since, nor
+  /// anything else that [#open] and [IpForwarding#repair] look at. Usually starts no program.
+  public static Object version(Namespace host) throws IOException {
+    try (var kernel = new Nftables(host)) {
+      return List.of(
+          kernel.generation(), legacyRules(host, FORWARD), host.setting(IpForwarding.SETTING));
+    }
   }
 
   /// Returns the chains of nftables that needed it.
@@ -211,10 +219,7 @@ public final class Firewall {
 
   private static String legacyRules(Namespace host, String hook) throws IOException {
     var used =
-        host.call(
-            () ->
-                Files.exists(LEGACY_TABLES)
-                    && Files.readAllLines(LEGACY_TABLES).contains("filter"));
+        host.call(() -> KernelText.contents(LEGACY_TABLES)).lines().anyMatch("filter"::equals);
     return used && Programs.find(LEGACY).isPresent() ? host.run(LEGACY, "-w", "-S", hook) : "";
   }
 }

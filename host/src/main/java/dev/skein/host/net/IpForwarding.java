@@ -13,7 +13,7 @@ public final class IpForwarding {
   /// The names of the links to local clusters begin with this prefix.
   public static final String LOCAL_CLUSTER = "skd";
 
-  private static final String SETTING = "net.ipv4.ip_forward";
+  static final String SETTING = "net.ipv4.ip_forward";
   private static final String OFF = "0";
   private static final String OURS = "2";
   private static final String TABLE = "table ip skein_forward";

@@ -1,10 +1,10 @@
 package dev.skein.host.net;
 
+import dev.skein.host.process.KernelText;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -102,11 +102,8 @@ public record Namespace(Path file) {
 
   /// The names of its links.
   public List<String> links() throws IOException {
-    return call(
-            () ->
-                Files.readAllLines(
-                    Path.of("/proc/thread-self/net/dev"), StandardCharsets.ISO_8859_1))
-        .stream()
+    return call(() -> KernelText.contents("/proc/thread-self/net/dev"))
+        .lines()
         .filter(line -> line.contains(":"))
         .map(line -> line.substring(0, line.indexOf(':')).strip())
         .toList();
@@ -124,7 +121,8 @@ public record Namespace(Path file) {
 
   /// Reads a kernel parameter.
   public String setting(String name) throws IOException {
-    return call(() -> Files.readAllLines(parameter(name)).getFirst());
+    var text = call(() -> KernelText.contents(parameter(name).toString()));
+    return text.lines().findFirst().orElseThrow(() -> new NoSuchFileException(name));
   }
 
   private static Path parameter(String name) {
@@ -143,7 +141,7 @@ public record Namespace(Path file) {
           for (var entry : values.entrySet()) {
             var parameter = parameter(entry.getKey());
             if (Files.exists(parameter)
-                && !Files.readAllLines(parameter).equals(List.of(entry.getValue()))) {
+                && !KernelText.contents(parameter.toString()).equals(entry.getValue() + "\n")) {
               Files.writeString(parameter, entry.getValue());
             }
           }

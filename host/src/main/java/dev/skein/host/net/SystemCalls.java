@@ -74,6 +74,23 @@ final class SystemCalls {
     return call("socket", AF_NETLINK, SOCK_RAW_CLOEXEC, protocol);
   }
 
+  /// Opens a socket that gets the announcements of these rtnetlink groups.
+  static int routeListener(int groups) throws IOException {
+    var socket = netlinkSocket(NetlinkSocket.NETLINK_ROUTE);
+    var address = new NetlinkBuffer().half((int) AF_NETLINK).half(0).word(0).word(groups).bytes();
+    var result = attempt("bind", socket, address, address.length);
+    if (result < 0) {
+      close(socket);
+      throw failure("bind", -result);
+    }
+    return socket;
+  }
+
+  /// Whether a datagram has arrived, or was lost. Discards one.
+  static boolean hasInput(int socket) {
+    return attempt("recv", socket, 0, 0, MSG_DONTWAIT) != -EAGAIN;
+  }
+
   /// In a user namespace the size stays within `net.core.wmem_max`.
   static void setSendBuffer(int socket, int bytes) throws IOException {
     try (var arena = Arena.ofConfined()) {

@@ -145,6 +145,11 @@ final class NetworkSegment {
     raise(port, master);
   }
 
+  /// Makes the next link look at the node's MTU.
+  void forgetMtu() {
+    mtu = 0;
+  }
+
   private int mtu() throws IOException {
     if (mtu == 0 && Bridges.isBridge(network)) {
       var chosen = Networks.mtu(network.getSpec());

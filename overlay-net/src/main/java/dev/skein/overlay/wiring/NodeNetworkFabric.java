@@ -56,6 +56,9 @@ public final class NodeNetworkFabric {
   private final NetworkErrors problems = new NetworkErrors();
   private NetworkTable stored = NetworkTable.EMPTY;
 
+  /// The state of the host's packet filter before the last repair that succeeded.
+  private List<Object> repairedFilter = List.of();
+
   /// @param wireGuardProgram implements WireGuard in user space; empty for the kernel's
   /// @param table the latest; called on any thread
   public NodeNetworkFabric(Underlay node, String wireGuardProgram, Supplier<NetworkTable> table) {
@@ -294,7 +297,7 @@ public final class NodeNetworkFabric {
     wiring.lock();
     try {
       if (check) {
-        bridges.forget();
+        problems.attempt("switch", bridges::check);
         uplinks.forget();
       }
       followLinks();
@@ -360,11 +363,18 @@ public final class NodeNetworkFabric {
     var all = rewire(true);
     serve(all, true);
     if (!all.isEmpty()) {
-      problems.attempt("host rules", () -> applyHostRules(true));
-      problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
+      var forwards = all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent());
+      problems.attempt("packet filter", () -> repairFilter(forwards));
     }
-    if (all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent())) {
-      problems.attempt("forwarding", () -> IpForwarding.repair(node.host()));
+  }
+
+  private void repairFilter(boolean forwards) throws IOException {
+    var now = List.of(Firewall.version(node.host()), forwards);
+    if (!now.equals(repairedFilter)) {
+      var done = problems.attempt("host rules", () -> applyHostRules(true));
+      done &= problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
+      done &= !forwards || problems.attempt("forwarding", () -> IpForwarding.repair(node.host()));
+      repairedFilter = done ? now : List.of();
     }
   }
 
@@ -441,6 +451,8 @@ public final class NodeNetworkFabric {
     synchronized (rules) {
       problems.attempt("host rules", ports::close);
     }
+    problems.attempt("switch", () -> locked(bridges::forget));
+    problems.attempt("uplinks", () -> locked(uplinks::close));
   }
 
   private static String part(NetworkSandbox sandbox) {

@@ -2,6 +2,7 @@ package dev.skein.overlay.wiring;
 
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
+import dev.skein.host.net.NetworkChanges;
 import dev.skein.model.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.Network;
@@ -15,27 +16,49 @@ import java.util.Set;
 /// The namespace that holds a node's bridges. The host's firewall and routes never see their
 /// frames, networks may have the same subnet, and all in it is ours. Not thread-safe.
 final class SwitchNamespace {
+  private static final Map<String, String> SETTINGS =
+      Map.of(
+          "net.bridge.bridge-nf-call-iptables", "0",
+          "net.bridge.bridge-nf-call-ip6tables", "0",
+          "net.ipv4.ip_forward", "0",
+          "net.ipv4.conf.all.arp_ignore", "8",
+          "net.ipv6.conf.default.addr_gen_mode", "1",
+          "net.ipv6.conf.default.accept_ra", "0");
 
   private final Underlay node;
   private final Namespace namespace;
   private final WireGuard wireGuard;
   private final Map<String, String> links = new HashMap<>();
   private final Map<String, NetworkSegment> segments = new HashMap<>();
+  private final NetworkChanges changes;
   private boolean known;
 
   SwitchNamespace(Underlay node, WireGuard wireGuard) {
     this.node = node;
     this.wireGuard = wireGuard;
     namespace = namespace(node);
+    changes = new NetworkChanges(namespace, NetworkChanges.NEIGHBOURS);
   }
 
   static Namespace namespace(Underlay node) {
     return new Namespace(node.directory().resolve("switch"));
   }
 
-  /// Makes the next step look at the kernel.
-  void forget() {
+  /// Makes the next step look at the kernel. Until then nothing here keeps the namespace alive.
+  void forget() throws IOException {
     known = false;
+    changes.close();
+  }
+
+  /// Works like [#forget], if the kernel may differ from what was made.
+  void check() throws IOException {
+    segments.values().forEach(NetworkSegment::forgetMtu);
+    // The kernel announces no change of WireGuard's peers.
+    if (!known || !namespace.exists() || links.containsKey(wireGuard.link()) || changes.any()) {
+      forget();
+    } else {
+      namespace.sysctl(SETTINGS);
+    }
   }
 
   private void look() throws IOException {
@@ -45,15 +68,9 @@ final class SwitchNamespace {
     links.clear();
     segments.clear();
     wireGuard.forget();
-    Namespace.create(namespace.file())
-        .sysctl(
-            Map.of(
-                "net.bridge.bridge-nf-call-iptables", "0",
-                "net.bridge.bridge-nf-call-ip6tables", "0",
-                "net.ipv4.ip_forward", "0",
-                "net.ipv4.conf.all.arp_ignore", "8",
-                "net.ipv6.conf.default.addr_gen_mode", "1",
-                "net.ipv6.conf.default.accept_ra", "0"));
+    Namespace.create(namespace.file()).sysctl(SETTINGS);
+    // Listening begins before the listing, so no change falls between them.
+    var _ = changes.any();
     for (var row : IpArguments.rows(namespace.run("ip", "-json", "link"))) {
       var up = IpArguments.text(row, "flags").contains("\"UP\"");
       links.put(
@@ -118,8 +135,8 @@ final class SwitchNamespace {
       wireGuard.forget();
     }
     if (wanted.isEmpty()) {
-      namespace.delete();
       forget();
+      namespace.delete();
     }
   }
 

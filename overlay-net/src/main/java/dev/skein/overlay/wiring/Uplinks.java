@@ -2,6 +2,7 @@ package dev.skein.overlay.wiring;
 
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Netlink;
+import dev.skein.host.net.NetworkChanges;
 import dev.skein.model.Cidr;
 import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.SandboxRecord;
@@ -10,6 +11,7 @@ import java.util.Collection;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// The routed links between tasks and their node, which carry published ports and outbound traffic.
 /// An uplink's number gives both its name and the task's address. The kernel takes a name only
@@ -36,12 +38,15 @@ public final class Uplinks {
   private static final int COUNT = (1 << 14) - FIRST;
 
   private final Underlay node;
+  private final NetworkChanges changes;
+  private @Nullable Set<String> routed;
 
   /// 0 when unknown. Finding it lists all links of the host.
   private int mtu;
 
   Uplinks(Underlay node) {
     this.node = node;
+    changes = new NetworkChanges(node.host(), NetworkChanges.ROUTES);
   }
 
   static String address(int number) {
@@ -103,9 +108,19 @@ public final class Uplinks {
   /// The task addresses that have their route. The kernel drops it when the link goes down or loses
   /// its address, and [#plug] adds it last, so it stands for the whole uplink.
   Set<String> routed() throws IOException {
-    return IpArguments.rows(node.host().run("ip", "-json", "route", "show", "root", RANGE)).stream()
-        .map(route -> IpArguments.text(route, "dst"))
-        .collect(Collectors.toSet());
+    if (changes.any() || routed == null) {
+      routed = null;
+      routed =
+          IpArguments.rows(node.host().run("ip", "-json", "route", "show", "root", RANGE)).stream()
+              .map(route -> IpArguments.text(route, "dst"))
+              .collect(Collectors.toSet());
+    }
+    return routed;
+  }
+
+  /// Closes the socket that [#routed] has opened.
+  void close() throws IOException {
+    changes.close();
   }
 
   /// Makes or completes the task's uplink.

@@ -177,3 +177,5 @@ until ($displaced) {
     $streams{$descriptor} ? copy($descriptor) : serve();
   }
 }
+# A successor would not know of the gaps.
+close_gap($_) for keys %gaps;

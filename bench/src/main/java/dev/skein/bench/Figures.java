@@ -1,10 +1,12 @@
 package dev.skein.bench;
 
+import dev.skein.host.process.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /// Prints benchmark figures, one per line, and the machine's load.
 public final class Figures {
@@ -49,6 +51,13 @@ public final class Figures {
   public static String load() throws IOException {
     var words = Files.readString(Path.of("/proc/loadavg")).split(" ");
     return String.join(" ", Arrays.copyOf(words, 3));
+  }
+
+  /// The machine's processor time so far: the sum of user, nice, system, irq and softirq.
+  public static double busyMicros() throws IOException {
+    var fields = Files.readAllLines(Path.of("/proc/stat")).getFirst().split(" +", -1);
+    var ticks = IntStream.of(1, 2, 3, 6, 7).mapToLong(i -> Long.parseLong(fields[i])).sum();
+    return ticks * 1e6 / ProcFs.TICKS_PER_SECOND;
   }
 
   /// Prints a figure.

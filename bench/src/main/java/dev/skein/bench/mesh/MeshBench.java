@@ -10,8 +10,6 @@ import dev.skein.model.RealTime;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
@@ -47,10 +45,10 @@ public final class MeshBench {
   private static final int CHANGES = 200;
 
   /// `USER_HZ` is 100 for `/proc`.
-  private static final double MICROS_PER_TICK = 10_000;
 
   private static final Pattern RESULT =
       Pattern.compile("(?s) 99%\\s+([0-9.]+)(us|ms|s).*Requests/sec:\\s+([0-9.]+)");
+
   private static final Pattern ERRORS = Pattern.compile("Socket errors:.*|Non-2xx.*");
 
   private MeshBench() {}
@@ -122,12 +120,12 @@ public final class MeshBench {
 
   private static Sample sample(Namespace client, Load load, Route route, int seconds)
       throws IOException {
-    double before = busyMicros();
+    double before = Figures.busyMicros();
     if (load == Load.BULK) {
       double rate =
           BulkSource.megabytesPerSecond(
               client, new InetSocketAddress(route.host, route.port + 1), seconds);
-      return new Sample(rate, 0, (busyMicros() - before) / (rate * seconds));
+      return new Sample(rate, 0, (Figures.busyMicros() - before) / (rate * seconds));
     }
     var output =
         client.run(
@@ -157,14 +155,7 @@ public final class MeshBench {
     return new Sample(
         rate,
         Double.parseDouble(result.group(1)) * unit,
-        (busyMicros() - before) / (rate * seconds));
-  }
-
-  /// The sum of user, nice, system, irq and softirq.
-  private static double busyMicros() throws IOException {
-    var fields = Files.readAllLines(Path.of("/proc/stat")).getFirst().split(" +", -1);
-    return IntStream.of(1, 2, 3, 6, 7).mapToLong(i -> Long.parseLong(fields[i])).sum()
-        * MICROS_PER_TICK;
+        (Figures.busyMicros() - before) / (rate * seconds));
   }
 
   /// Times `apply`, which returns when proxy and kernel have the change. The first half warms up.

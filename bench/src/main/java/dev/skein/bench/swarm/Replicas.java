@@ -3,6 +3,7 @@ package dev.skein.bench.swarm;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.DevNode;
@@ -25,6 +26,9 @@ import java.util.stream.Stream;
 final class Replicas implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final Duration POLL_MIN = Duration.ofMillis(5);
+
+  /// No container starts with less processor time.
+  private static final Duration START_MIN = Duration.ofMillis(20);
 
   private final EngineClient client;
   private final JsonObject spec;
@@ -96,6 +100,22 @@ final class Replicas implements AutoCloseable {
   double scale(int replicas) throws IOException {
     var version = Json.number(client.object("/services/" + name), "Version.Index", 0);
     return send("/services/" + name + "/update?version=" + version, replicas);
+  }
+
+  /// Scales up like [#scale], but asks so seldom that it takes no processor time worth counting.
+  void grow(int replicas) throws IOException {
+    var version = Json.number(client.object("/services/" + name), "Version.Index", 0);
+    Json.make(spec, "Mode.Replicated").addProperty("Replicas", replicas);
+    var begin = System.nanoTime();
+    client.post("/services/" + name + "/update?version=" + version, spec);
+    int missing;
+    while ((missing = replicas - LocalCluster.running(client, name)) > 0) {
+      if (System.nanoTime() - begin > LIMIT.toNanos()) {
+        throw new IOException("the tasks do not get there: " + client.list("/tasks"));
+      }
+      LockSupport.parkNanos(
+          missing * START_MIN.toNanos() / Runtime.getRuntime().availableProcessors());
+    }
   }
 
   private double send(String target, int replicas) throws IOException {

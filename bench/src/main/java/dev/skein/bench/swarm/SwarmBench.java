@@ -30,6 +30,7 @@ public final class SwarmBench {
 
   /// Lets a swarm tidy up after one measurement before the next begins.
   private static final Duration REST = Duration.ofMillis(500);
+
   /// Lets the daemons give back the memory of a burst.
   private static final Duration IDLE = Duration.ofSeconds(20);
 
@@ -89,7 +90,7 @@ public final class SwarmBench {
     Figures.print(row, "%-22s %-22s %s".formatted(spread(skein), spread(docker), ratio));
   }
 
-  private static String spread(List<Double> values) {
+  static String spread(List<Double> values) {
     if (values.isEmpty()) {
       return "failed, see above";
     }

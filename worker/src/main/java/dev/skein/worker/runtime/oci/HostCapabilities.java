@@ -1,7 +1,9 @@
 package dev.skein.worker.runtime.oci;
 
 import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessId;
 import dev.skein.model.ContainerSettingRules;
+import dev.skein.model.RealTime;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -12,6 +14,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /// The capabilities, limits and programs that this host can give to a container.
+@RealTime
 final class HostCapabilities {
 
   /// The daemon's bounding set.
@@ -26,6 +29,8 @@ final class HostCapabilities {
   static final List<String> THERMAL_COUNTERS = thermalCounters(Path.of("/sys/devices/system/cpu"));
 
   private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");
+
+  private static final RootProcesses CONTAINERD = new RootProcesses("containerd");
 
   private HostCapabilities() {}
 
@@ -59,19 +64,13 @@ final class HostCapabilities {
   static Optional<Long> knownOpenFilesMax() {
     return RAISES_LIMITS
         ? Optional.of(Long.valueOf(words("sys/fs/nr_open", "").getFirst()))
-        : openFilesOf("containerd");
+        : openFilesOf(CONTAINERD.find(System.nanoTime()));
   }
 
-  /// The lowest hard limit among root's processes of this name, except those in containers.
-  static Optional<Long> openFilesOf(String name) {
-    return ProcessHandle.allProcesses()
-        .map(ProcessHandle::pid)
-        .filter(pid -> ProcFs.table(pid + "/comm").equals(List.of(name)))
-        .filter(
-            pid ->
-                ProcFs.table(pid + "/status")
-                    .containsAll(List.of("Uid:\t0\t0\t0\t0", "NSpid:\t" + pid)))
-        .flatMap(pid -> hardOpenFiles(pid.toString()).stream())
+  /// The lowest hard limit among these processes.
+  static Optional<Long> openFilesOf(List<ProcessId> processes) {
+    return processes.stream()
+        .flatMap(process -> hardOpenFiles(Long.toString(process.pid())).stream())
         .min(Long::compare);
   }
 

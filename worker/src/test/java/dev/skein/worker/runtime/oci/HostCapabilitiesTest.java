@@ -30,16 +30,24 @@ class HostCapabilitiesTest {
     var shell = Files.copy(Path.of("/bin/sh"), directory.resolve(name)).toString();
     Files.setAttribute(directory, "unix:mode", 0755);
     var started = new ArrayList<Process>();
+    var shells = new RootProcesses(name);
+    var later = RootProcesses.FRESH.toNanos();
     try {
       started.add(limited(100, "setpriv", "--reuid=65534", shell));
       started.add(limited(200, "unshare", "--pid", "--fork", shell));
-      assertThat(HostCapabilities.openFilesOf(name)).isEmpty();
+      assertThat(HostCapabilities.openFilesOf(shells.find(0))).isEmpty();
       started.add(limited(400, shell));
-      assertThat(HostCapabilities.openFilesOf(name)).contains(400L);
+      assertThat(HostCapabilities.openFilesOf(shells.find(0))).contains(400L);
       started.add(limited(300, shell));
       // As an upgrade of the package does.
       Files.delete(Path.of(shell));
-      assertThat(HostCapabilities.openFilesOf(name)).contains(300L);
+      assertThat(shells.find(later - 1)).as("many starts share one search").hasSize(1);
+      assertThat(HostCapabilities.openFilesOf(shells.find(later))).contains(300L);
+      // A restart is noticed at once.
+      started.getLast().destroyForcibly().waitFor();
+      Files.copy(Path.of("/bin/sh"), Path.of(shell));
+      started.add(limited(350, shell));
+      assertThat(HostCapabilities.openFilesOf(shells.find(later))).contains(350L);
     } finally {
       for (var process : started) {
         process.getOutputStream().close();

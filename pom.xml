@@ -425,6 +425,10 @@
           <version>${maven-compiler-plugin.version}</version>
           <configuration>
             <parameters>true</parameters>
+            <compilerArgs>
+              <!-- Otherwise the JVM generates classes for each concatenation when it first runs. -->
+              <arg>-XDstringConcat=inline</arg>
+            </compilerArgs>
           </configuration>
         </plugin>
         <plugin>
@@ -507,7 +511,7 @@
               <showWarnings>true</showWarnings>
               <compilerArgument>${errorprone.plugin} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</compilerArgument>
               <testCompilerArgument>${errorprone.plugin} -XepOpt:NullAway:OnlyNullMarked=true -Xep:NullAway:OFF</testCompilerArgument>
-              <compilerArgs>
+              <compilerArgs combine.children="append">
                 <!-- path: cron-utils' manifest names a jar beside it that Maven keeps elsewhere. -->
                 <arg>-Xlint:all,-processing,-serial,-classfile,-path</arg>
                 <arg>-Werror</arg>

@@ -4,11 +4,15 @@ server_flags='--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access
 # The heap may grow to the JVM's own limit, a quarter of the machine's (or the cgroup's) memory; IdleMemory
 # shrinks it again. G1, because a pause longer than an election timeout costs a manager its leadership.
 # Without GCTimeRatio, G1 would add hundreds of megabytes whenever its pauses take 1 % of the time.
+# G1 would begin to mark the heap when it is 45 % full, which so tight a heap always is. An idle daemon's
+# pauses are minutes apart, so one pause removes all the garbage that it has time for.
 heap_flags='-XX:+UseG1GC -XX:G1HeapRegionSize=1m -XX:MaxNewSize=64m -XX:MaxGCPauseMillis=50 -XX:ParallelGCThreads=2
   -XX:ConcGCThreads=1 -XX:G1PeriodicGCInterval=300000 -XX:+ExplicitGCInvokesConcurrent -XX:+UseCompactObjectHeaders
-  -Xms16m -XX:MinHeapFreeRatio=10 -XX:MaxHeapFreeRatio=20 -XX:GCTimeRatio=1 -XX:+ExitOnOutOfMemoryError'
+  -Xms16m -XX:MinHeapFreeRatio=15 -XX:MaxHeapFreeRatio=20 -XX:GCTimeRatio=1 -XX:+ExitOnOutOfMemoryError
+  -XX:-G1UseAdaptiveIHOP -XX:InitiatingHeapOccupancyPercent=90 -XX:G1MixedGCCountTarget=1'
 # Both copies of Netty take buffers in chunks of 512 KB instead of 4 MB, and for all threads together.
-native_flags=-XX:TrimNativeHeapInterval=10000
+# Netty would load the flight recorder of a runtime that has one.
+native_flags='-XX:TrimNativeHeapInterval=10000 -Dio.netty.jfr.enabled=false'
 for netty in io.netty.allocator org.apache.ratis.thirdparty.io.netty.allocator; do
   native_flags="$native_flags -D$netty.maxOrder=6 -D$netty.numDirectArenas=1 -D$netty.numHeapArenas=1"
 done

@@ -1,10 +1,18 @@
 package dev.skein.host.jvm;
 
-import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessStat;
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryPoolMXBean;
+import java.lang.management.MemoryType;
 import java.time.Duration;
+import java.util.List;
 
 /// Gives the heap's spare pages back to the machine when a burst of work is over. The JVM by itself
-/// keeps the heap that the burst needed. Not thread-safe.
+/// keeps the heap that the burst needed.
+///
+/// That takes two concurrent collections. The first only finds the burst's garbage among the old
+/// objects, and G1 removes that garbage in its next pauses. Not thread-safe.
 public final class IdleMemory {
   /// Time between two calls of [#check].
   public static final Duration INTERVAL = Duration.ofSeconds(5);
@@ -12,16 +20,24 @@ public final class IdleMemory {
   /// The daemon is idle if it used less processor time than this in an interval.
   private static final Duration IDLE = INTERVAL.dividedBy(10);
 
-  /// Shrinking costs a garbage collection, so the daemon must have grown by this factor.
-  private static final double GROWTH = 1.1;
+  /// Shrinking costs a garbage collection, so a size must have changed by this factor.
+  private static final double CHANGE = 1.1;
+
+  /// Of a heap's pools, only the old generation has a threshold.
+  private final List<MemoryPoolMXBean> oldGeneration =
+      ManagementFactory.getMemoryPoolMXBeans().stream()
+          .filter(pool -> pool.getType() == MemoryType.HEAP && pool.isUsageThresholdSupported())
+          .toList();
 
   private Duration used = Duration.ZERO;
   private boolean settling;
-  private long settledBytes;
+  private long settledHeapBytes;
+  private long settledOldBytes;
 
-  /// Shrinks the process if it is idle and has grown.
+  /// Shrinks the heap if the process is idle and the heap is larger than it has to be.
   public void check() {
-    if (isDue(processorTime(), MemoryUse.SELF.anonymousBytes())) {
+    var oldBytes = oldGeneration.stream().mapToLong(pool -> pool.getUsage().getUsed()).sum();
+    if (isDue(processorTime(), HeapUse.now().committedBytes(), oldBytes)) {
       // Concurrent, by the launcher's flags: a long pause would cost a leader its place.
       System.gc();
       // The collection itself must not count as a burst.
@@ -30,20 +46,26 @@ public final class IdleMemory {
   }
 
   private Duration processorTime() {
-    return ProcessHandle.current().info().totalCpuDuration().orElse(used);
+    return ProcFs.stat(ProcessHandle.current().pid())
+        .map(ProcessStat::cpuTicks)
+        .map(ticks -> Duration.ofSeconds(ticks).dividedBy(ProcFs.TICKS_PER_SECOND))
+        .orElse(used);
   }
 
   /// @param processorTime used since the process started
-  /// @param bytes of anonymous memory now
-  boolean isDue(Duration processorTime, long bytes) {
+  /// @param heapBytes what the heap has taken from the machine
+  /// @param oldBytes of the old objects, with their garbage
+  boolean isDue(Duration processorTime, long heapBytes, long oldBytes) {
     var idle = processorTime.minus(used).compareTo(IDLE) < 0;
     used = processorTime;
     if (settling) {
       // Measured an interval later, when the daemon has taken back the pages that it needs.
-      settledBytes = idle ? bytes : 0;
+      settledHeapBytes = idle ? heapBytes : 0;
+      settledOldBytes = oldBytes;
       settling = false;
     } else {
-      settling = idle && bytes > settledBytes * GROWTH;
+      var grown = heapBytes > settledHeapBytes * CHANGE;
+      settling = idle && (grown || oldBytes * CHANGE < settledOldBytes);
     }
     return settling;
   }

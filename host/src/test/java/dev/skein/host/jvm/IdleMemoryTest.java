@@ -8,10 +8,11 @@ import org.junit.jupiter.api.Test;
 class IdleMemoryTest {
   private final IdleMemory memory = new IdleMemory();
   private Duration used = Duration.ZERO;
+  private long oldBytes = 80;
 
   private boolean shrinksAfter(int busyMillis, long bytes) {
     used = used.plusMillis(busyMillis);
-    return memory.isDue(used, bytes);
+    return memory.isDue(used, bytes, oldBytes);
   }
 
   @Test
@@ -29,5 +30,16 @@ class IdleMemoryTest {
     assertThat(shrinksAfter(20, 200)).isTrue();
     assertThat(shrinksAfter(3000, 300)).isFalse();
     assertThat(shrinksAfter(20, 300)).isTrue();
+  }
+
+  @Test
+  void theDaemonShrinksAgainWhenTheCollectorHasRemovedOldGarbage() {
+    assertThat(shrinksAfter(20, 200)).isTrue();
+    assertThat(shrinksAfter(20, 100)).isFalse();
+    oldBytes = 40;
+    assertThat(shrinksAfter(3000, 100)).isFalse();
+    assertThat(shrinksAfter(20, 100)).isTrue();
+    assertThat(shrinksAfter(20, 50)).isFalse();
+    assertThat(shrinksAfter(20, 50)).isFalse();
   }
 }

@@ -1,7 +1,6 @@
 package dev.skein.state.ratis;
 
 import java.io.IOException;
-import java.lang.reflect.Method;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -11,7 +10,6 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.grpc.RaftServerProtocolServiceGrpc;
 import org.apache.ratis.protocol.RaftPeer;
-import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
@@ -37,13 +35,6 @@ final class FastFailover implements ServerInterceptor {
   private static final Logger LOG = LoggerFactory.getLogger(FastFailover.class);
   private static final String ENTRIES =
       RaftServerProtocolServiceGrpc.getAppendEntriesMethod().getFullMethodName();
-
-  // Ratis' only public way to start an election skips the pre-vote.
-  private static final Method STATE = internal("RaftServerImpl", "getState");
-  private static final Method STAND =
-      internal("RaftServerImpl", "changeToCandidate", boolean.class);
-  private static final Method SET_LEADER =
-      internal("ServerState", "setLeader", RaftPeerId.class, Object.class);
 
   private final Supplier<RaftServer.@Nullable Division> division;
   private final Runnable reconnect;
@@ -147,9 +138,9 @@ final class FastFailover implements ServerInterceptor {
         return false;
       }
       try {
-        SET_LEADER.invoke(STATE.invoke(member), null, "its port refuses connections");
+        RatisInternals.forgetLeader(member, "its port refuses connections");
         if (stand && info.isFollower()) {
-          STAND.invoke(member, false);
+          RatisInternals.stand(member);
         }
         return true;
       } catch (ReflectiveOperationException e) {
@@ -167,17 +158,6 @@ final class FastFailover implements ServerInterceptor {
       return false;
     } catch (IOException e) {
       return e instanceof ConnectException;
-    }
-  }
-
-  private static Method internal(String type, String name, Class<?>... parameters) {
-    try {
-      Method method =
-          Class.forName("org.apache.ratis.server.impl." + type).getDeclaredMethod(name, parameters);
-      method.setAccessible(true);
-      return method;
-    } catch (ReflectiveOperationException e) {
-      throw new LinkageError("this version of Ratis lacks " + type + "." + name, e);
     }
   }
 }

@@ -131,6 +131,13 @@ final class GroupCommit {
     } while (seen != 0);
   }
 
+  /// Whether no proposal waits or is in flight.
+  boolean isEmpty() {
+    synchronized (lock) {
+      return proposals == 0;
+    }
+  }
+
   /// Fails proposals past their deadline.
   void expire(long nowNanos) {
     List<Proposal> unsent = new ArrayList<>();

@@ -19,7 +19,11 @@ final class HungDiskDetector {
   /// @param storedIndex the last entry on the disk
   /// @param lastIndex the last entry of the log
   boolean hangs(long storedIndex, long lastIndex, long nowNanos) {
-    if (storedIndex >= lastIndex || storedIndex != stored) {
+    if (storedIndex >= lastIndex) {
+      stored = Long.MIN_VALUE;
+      return false;
+    }
+    if (storedIndex != stored) {
       stored = storedIndex;
       sinceNanos = nowNanos;
       return false;

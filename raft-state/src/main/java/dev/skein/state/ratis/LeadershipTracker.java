@@ -57,7 +57,8 @@ final class LeadershipTracker implements AutoCloseable {
 
   /// Detects a missed loss of leadership.
   void check() {
-    if (leadingTerm != NONE) {
+    long term = leadingTerm;
+    if (term != NONE && !stillLeading.test(term)) {
       post(
           () -> {
             if (leadingTerm != NONE && !stillLeading.test(leadingTerm)) {

@@ -3,6 +3,8 @@ package dev.skein.state.ratis;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -11,9 +13,10 @@ import org.apache.ratis.util.LifeCycle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Checks 20 times a second for conditions that Ratis does not report: it stopped by itself, the
-/// leader's disk hangs, or there has been no leader for long. Also sends or expires waiting
-/// proposals.
+/// Checks for conditions that Ratis does not report: it stopped by itself, the process was paused,
+/// the leader's disk hangs, or there is no leader. Also sends or expires waiting proposals. Looks
+/// every [RaftLimits#WATCH_INTERVAL] while something is under way, and otherwise rests until it is
+/// woken, for [RaftLimits#WATCH_REST] at most.
 ///
 /// Runs its own thread from [#start] until it is closed or the member has stopped.
 final class RaftHealthWatch implements AutoCloseable {
@@ -24,29 +27,32 @@ final class RaftHealthWatch implements AutoCloseable {
   private final RaftMembership membership;
   private final LeadershipTracker leadership;
   private final GroupCommit commit;
-  private final Duration handOver;
+  private final RaftTiming timing;
   private final LongSupplier nanoTime;
   private final Consumer<Throwable> failed;
   private final HungDiskDetector storage = new HungDiskDetector(RaftLimits.STORAGE_HANG.toNanos());
+  private final Semaphore wakes = new Semaphore(0);
   private final Thread thread;
 
   private long lastLeaderNanos;
   private long lastAliveNanos;
   private boolean dialsRpcPorts;
 
+  /// Whether the last look found a leader, and every entry on the disk.
+  private boolean isSettled;
+
   /// When Ratis was last seen running, or busy with its shutdown.
   private long lastClosingNanos;
 
   private volatile boolean closed;
 
-  /// @param handOver longest time for a leadership transfer
   /// @param failed called once if Raft stopped by itself
   RaftHealthWatch(
       RatisServer server,
       RaftMembership membership,
       LeadershipTracker leadership,
       GroupCommit commit,
-      Duration handOver,
+      RaftTiming timing,
       LongSupplier nanoTime,
       Consumer<Throwable> failed) {
     this.server = server;
@@ -54,7 +60,7 @@ final class RaftHealthWatch implements AutoCloseable {
     this.membership = membership;
     this.leadership = leadership;
     this.commit = commit;
-    this.handOver = handOver;
+    this.timing = timing;
     this.nanoTime = nanoTime;
     this.failed = failed;
     this.thread =
@@ -65,25 +71,60 @@ final class RaftHealthWatch implements AutoCloseable {
     thread.start();
   }
 
+  /// Ends the rest, because a proposal or an election has begun. Cheap; for any thread.
+  void wake() {
+    if (wakes.availablePermits() == 0) {
+      wakes.release();
+    }
+  }
+
   @Override
   public void close() {
     closed = true;
-    LockSupport.unpark(thread);
+    wake();
   }
 
   private void run() {
     lastLeaderNanos = nanoTime.getAsLong();
     lastAliveNanos = lastLeaderNanos;
     lastClosingNanos = lastLeaderNanos;
-    do {
-      LockSupport.parkNanos(RaftLimits.WATCH_INTERVAL.toNanos());
-      commit.expire(nanoTime.getAsLong());
-      commit.drain();
-    } while (!closed && look(nanoTime.getAsLong()));
+    boolean woken = true;
+    try {
+      do {
+        // Ratis may complete a change after it has woken this thread, so another look follows soon.
+        woken = sleep(isSettled && !woken && commit.isEmpty());
+        if (!commit.isEmpty()) {
+          commit.expire(nanoTime.getAsLong());
+          commit.drain();
+        }
+      } while (!closed && look(nanoTime.getAsLong()));
+    } catch (InterruptedException | ReflectiveOperationException e) {
+      failed.accept(e);
+    }
+  }
+
+  /// Waits for the next look, and ends a leadership if the process was paused meanwhile. Even a
+  /// sole manager steps down: a new leader gives all nodes time to report again.
+  ///
+  /// @return whether [#wake] was called
+  private boolean sleep(boolean rests) throws InterruptedException, ReflectiveOperationException {
+    long length = (rests ? RaftLimits.WATCH_REST : RaftLimits.WATCH_INTERVAL).toNanos();
+    long end = nanoTime.getAsLong() + length;
+    if (!rests) {
+      LockSupport.parkNanos(length);
+    }
+    boolean woken = wakes.tryAcquire(rests ? length : 0, TimeUnit.NANOSECONDS);
+    Duration late = Duration.ofNanos(nanoTime.getAsLong() - end);
+    if (late.compareTo(timing.stepDown()) > 0 && division.getInfo().isLeader()) {
+      RatisInternals.stepDown(division);
+      LOG.warn("this manager was paused for {} ms, and gives up leadership", late.toMillis());
+    }
+    return woken;
   }
 
   /// @return whether to keep watching
   private boolean look(long now) {
+    isSettled = false;
     leadership.check();
     LogIndexes log = LogIndexes.of(division);
     if (log == null || !division.getInfo().isAlive()) {
@@ -102,6 +143,7 @@ final class RaftHealthWatch implements AutoCloseable {
     }
     if (division.getInfo().getLeaderId() != null) {
       lastLeaderNanos = now;
+      isSettled = log.stored() >= log.next() - 1;
       return true;
     }
     leadership.leader(null);
@@ -151,7 +193,7 @@ final class RaftHealthWatch implements AutoCloseable {
             () -> {
               var _ =
                   membership
-                      .transfer(id, handOver)
+                      .transfer(id, timing.proposal())
                       .exceptionally(
                           failure -> {
                             LOG.warn("handing over to {}: {}", id, failure.getMessage());

@@ -45,8 +45,11 @@ public final class RaftLimits {
   /// disk.
   static final Duration CLOSING_MAX = Duration.ofMinutes(2);
 
-  /// Interval between checks by [RaftHealthWatch].
+  /// Interval between checks by [RaftHealthWatch] while something is under way.
   static final Duration WATCH_INTERVAL = Duration.ofMillis(50);
+
+  /// The same while nothing is. A pause of the process may be measured this much too short.
+  static final Duration WATCH_REST = Duration.ofMillis(300);
 
   /// A member counts as reachable when it answered within this.
   static final Duration REACHABLE_WITHIN = Duration.ofSeconds(3);

@@ -99,7 +99,7 @@ public final class RaftNode implements AutoCloseable {
   /// @throws BindException if the port is taken
   /// @throws IOException if the disk fails
   public void start() throws IOException {
-    RatisServer opened = new RatisServer(config, nanoTime, this::fail);
+    RatisServer opened = new RatisServer(config, nanoTime, this::fail, this::wakeWatch);
     server = opened;
     RaftServer.Division started;
     try {
@@ -114,7 +114,7 @@ public final class RaftNode implements AutoCloseable {
     leadership.members(started.getRaftConf().getLogEntryIndex(), members());
     RaftHealthWatch looking =
         new RaftHealthWatch(
-            opened, known, leadership, commit, config.timing().proposal(), nanoTime, this::fail);
+            opened, known, leadership, commit, config.timing(), nanoTime, this::fail);
     watch = looking;
     looking.start();
   }
@@ -124,9 +124,9 @@ public final class RaftNode implements AutoCloseable {
   ///
   /// @param record at most [RaftLimits#RECORD_BYTES_MAX] bytes; must not change any more
   /// @return its index and result once a quorum stored it and the local machine applied it; fails
-  ///     with a [StoreException], which tells whether the record may have been logged
+  ///   with a [StoreException], which tells whether the record may have been logged
   public CompletableFuture<AppliedRecord> propose(byte[] record) {
-    return commit.submit(record, deadline());
+    return submit(record, deadline());
   }
 
   /// A point for linearizable reads on the leader: every change acknowledged before this call is in
@@ -152,7 +152,20 @@ public final class RaftNode implements AutoCloseable {
   }
 
   private CompletableFuture<Long> commitBarrier(long deadlineNanos) {
-    return commit.submit(null, deadlineNanos).thenApply(AppliedRecord::index);
+    return submit(null, deadlineNanos).thenApply(AppliedRecord::index);
+  }
+
+  private CompletableFuture<AppliedRecord> submit(byte @Nullable [] record, long deadlineNanos) {
+    CompletableFuture<AppliedRecord> applied = commit.submit(record, deadlineNanos);
+    wakeWatch();
+    return applied;
+  }
+
+  private void wakeWatch() {
+    RaftHealthWatch looking = watch;
+    if (looking != null) {
+      looking.wake();
+    }
   }
 
   /// The leader's id, if known.
@@ -169,8 +182,8 @@ public final class RaftNode implements AutoCloseable {
     return running == null ? 0 : running.getInfo().getCurrentTerm();
   }
 
-  /// Whether this member leads and its machine has caught up. May be outdated when it returns:
-  /// only a commit proves leadership.
+  /// Whether this member leads and its machine has caught up. May be outdated when it returns: only
+  /// a commit proves leadership.
   public boolean isLeader() {
     return readiness() == Readiness.READY;
   }
@@ -180,8 +193,8 @@ public final class RaftNode implements AutoCloseable {
     return machine.getLastAppliedTermIndex().getIndex();
   }
 
-  /// The last entry of this member's log, committed or not. Empty while the log is closed or
-  /// there is no entry.
+  /// The last entry of this member's log, committed or not. Empty while the log is closed or there
+  /// is no entry.
   public Optional<LogPosition> lastEntry() {
     RaftServer.Division running = division;
     try {
@@ -406,6 +419,7 @@ public final class RaftNode implements AutoCloseable {
     @Override
     public void notLeader() {
       leadership.lost();
+      wakeWatch();
       complete(commit::drain);
     }
 

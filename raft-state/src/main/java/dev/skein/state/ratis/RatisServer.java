@@ -28,6 +28,7 @@ final class RatisServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RatisServer.class);
 
   private final RaftConfig config;
+  private final Runnable electing;
   private final RaftPeerId self;
   private final RaftDirectory directory;
   private final TermService terms;
@@ -41,11 +42,15 @@ final class RatisServer implements AutoCloseable {
   /// Checks and opens the directory.
   ///
   /// @param failure called when the disk fails later
+  /// @param electing called when this member may have lost its leader, which Ratis does not report;
+  ///   must not block
   /// @throws RaftStorageException if the directory's state must not be served
-  RatisServer(RaftConfig config, LongSupplier nanoTime, Consumer<IOException> failure)
+  RatisServer(
+      RaftConfig config, LongSupplier nanoTime, Consumer<IOException> failure, Runnable electing)
       throws IOException {
     RaftDialer.install();
     this.config = config;
+    this.electing = electing;
     self = RaftPeerId.valueOf(config.self().id());
     directory = RaftDirectory.open(config);
     RaftLogCheck.check(directory);
@@ -53,7 +58,7 @@ final class RatisServer implements AutoCloseable {
         new TermService(
             config.self().id(), () -> division, RatisSettings.tls(config.tls()), nanoTime);
     mark = DurabilityMark.open(directory.mark(), failure);
-    votes = new VoteDurability(self, directory.current(), mark, failure);
+    votes = new VoteDurability(self, directory.current(), mark, failure, electing);
     acceptor =
         config.tls() == null
             ? null
@@ -83,10 +88,12 @@ final class RatisServer implements AutoCloseable {
               .build();
       server = built;
       built.start();
+      // It reads all collectors' statistics three times a second. RaftHealthWatch notices pauses.
+      RatisInternals.stopPauseMonitor(built);
       RaftServer.Division started = built.getDivision(group);
       division = started;
       return started;
-    } catch (IOException | RuntimeException e) {
+    } catch (IOException | ReflectiveOperationException | RuntimeException e) {
       throw startFailure(e);
     }
   }
@@ -100,6 +107,7 @@ final class RatisServer implements AutoCloseable {
   /// fail the requests for its vote for up to two minutes.
   void reconnect() {
     reconnections.incrementAndGet();
+    electing.run();
     RaftServer.Division member = division();
     IOException reason = new IOException("the connections are renewed");
     for (RaftPeer peer : member.getRaftConf().getAllPeers()) {

@@ -3,6 +3,7 @@ package dev.skein.state.ratis;
 import java.io.File;
 import java.time.Duration;
 import java.util.List;
+import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.grpc.GrpcConfigKeys;
@@ -37,6 +38,7 @@ final class RatisSettings {
     GrpcConfigKeys.Client.setPort(p, config.self().port());
     GrpcConfigKeys.Admin.setHost(p, config.listenHost());
     GrpcConfigKeys.Admin.setPort(p, config.self().port());
+    RaftConfigKeys.Rpc.setType(p, new AlignedAppender.Transport());
     elections(p, config.timing());
     log(p);
     resources(p);
@@ -82,14 +84,14 @@ final class RatisSettings {
     p.set(RaftServerConfigKeys.Rpc.FIRST_ELECTION_TIMEOUT_MAX_KEY, millis(first.electionMax()));
     p.set(RaftServerConfigKeys.Rpc.REQUEST_TIMEOUT_KEY, "1s");
     p.set(RaftServerConfigKeys.Rpc.SLOWNESS_TIMEOUT_KEY, "10s");
-    // A leader steps down after this time without a quorum, or after a pause this long.
+    // A leader that has lost its quorum stands for no election for this long.
     p.set(
         RaftServerConfigKeys.LeaderElection.LEADER_STEP_DOWN_WAIT_TIME_KEY,
         millis(timing.stepDown()));
     p.set(RaftServerConfigKeys.LeaderElection.PRE_VOTE_KEY, "true");
     // The default gives an added member little more than a second to catch up.
     p.set(RaftServerConfigKeys.STAGING_TIMEOUT_KEY, millis(timing.membership()));
-    // Otherwise a long pause of the process would close the server for good.
+    // Otherwise a long pause of the process during the start would close the server for good.
     p.set(RaftServerConfigKeys.CLOSE_THRESHOLD_KEY, "3650d");
     // Ratis' own reads are not used (see RaftNode.readBarrier), but the lease also makes a leader
     // notice its own pause, and the default read option would give stale reads if ever used.

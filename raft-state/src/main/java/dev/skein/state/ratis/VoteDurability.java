@@ -45,22 +45,30 @@ final class VoteDurability implements AutoCloseable {
   private final Path directory;
   private final DurabilityMark mark;
   private final Consumer<IOException> failure;
+  private final Runnable voting;
   private final AtomicLong syncs = new AtomicLong();
 
   /// @param directory Ratis' directory with the metadata file
   /// @param mark records each durable vote
   /// @param failure stops the node: a second fsync would succeed without having stored anything
+  /// @param voting called whenever this member asks for a vote or answers; must not block
   VoteDurability(
-      RaftPeerId id, Path directory, DurabilityMark mark, Consumer<IOException> failure) {
+      RaftPeerId id,
+      Path directory,
+      DurabilityMark mark,
+      Consumer<IOException> failure,
+      Runnable voting) {
     this.id = id;
     this.directory = directory;
     this.mark = mark;
     this.failure = failure;
+    this.voting = voting;
     MEMBERS.computeIfAbsent(id, any -> ConcurrentHashMap.newKeySet()).add(this);
   }
 
   /// Fsyncs the directory; a vote that cannot be made durable must not be sent.
   void sync() {
+    voting.run();
     if (!Files.isDirectory(directory)) {
       return; // Nothing was ever written, so there is no vote.
     }

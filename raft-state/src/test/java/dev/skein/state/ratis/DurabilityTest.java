@@ -26,7 +26,7 @@ final class DurabilityTest {
     List<IOException> failures = new ArrayList<>();
     try (DurabilityMark mark = DurabilityMark.open(elsewhere.resolve("mark"), failures::add);
         VoteDurability votes =
-            new VoteDurability(RaftPeerId.valueOf("m1"), UNSYNCED, mark, failures::add)) {
+            new VoteDurability(RaftPeerId.valueOf("m1"), UNSYNCED, mark, failures::add, () -> {})) {
       assertThatThrownBy(votes::sync)
           .isInstanceOf(UncheckedIOException.class)
           .hasMessageContaining("the vote is withheld");
@@ -43,7 +43,8 @@ final class DurabilityTest {
     Path noted = directory.resolve("mark");
     try (DurabilityMark mark = DurabilityMark.open(noted, failures::add);
         VoteDurability votes =
-            new VoteDurability(RaftPeerId.valueOf("m1"), directory, mark, failures::add)) {
+            new VoteDurability(
+                RaftPeerId.valueOf("m1"), directory, mark, failures::add, () -> {})) {
       Thread.currentThread().interrupt();
       assertThatThrownBy(votes::sync).hasMessageContaining("the vote is withheld");
       assertThat(Thread.interrupted()).isTrue();

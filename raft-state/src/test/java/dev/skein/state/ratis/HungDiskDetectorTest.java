@@ -19,8 +19,9 @@ class HungDiskDetectorTest {
     assertThat(watch.hangs(7, 7, 0)).isFalse();
     assertThat(watch.hangs(7, 7, 1_000)).isFalse();
     // The wait begins with the first entry, not with the last store.
-    assertThat(watch.hangs(7, 8, 1_050)).isFalse();
-    assertThat(watch.hangs(7, 8, 1_099)).isFalse();
+    assertThat(watch.hangs(7, 8, 1_300)).isFalse();
+    assertThat(watch.hangs(7, 8, 1_399)).isFalse();
+    assertThat(watch.hangs(7, 8, 1_400)).isTrue();
   }
 
   @Test

@@ -81,6 +81,59 @@ final class RaftNodeTest {
   }
 
   @Test
+  void evenASoleLeaderStepsDownAfterAPauseWithoutRatisPauseMonitor() throws Exception {
+    try (TestCluster cluster = TestCluster.of(1, root)) {
+      Member leader = cluster.awaitLeader();
+      long term = leader.node.term();
+      TestCluster.await("the event", () -> leader.events.contains("leader " + term));
+      // Those of other tests' members run for a moment.
+      TestCluster.await(
+          "the end of the pause monitor",
+          () ->
+              Thread.getAllStackTraces().keySet().stream()
+                  .noneMatch(thread -> thread.getName().startsWith("JvmPauseMonitor")));
+
+      // The watch does not measure the moment in which it looks.
+      TestCluster.await(
+          "the step-down",
+          () -> {
+            leader.skip(Duration.ofSeconds(10));
+            return leader.events.contains("lost " + term);
+          });
+
+      cluster.put("a", "1");
+      assertThat(leader.node.term()).isGreaterThan(term);
+    }
+  }
+
+  @Test
+  void idleFollowersGoOnGettingHeartbeats() throws Exception {
+    try (TestCluster cluster = TestCluster.of(3, root)) {
+      cluster.put("a", "1");
+      cluster.awaitEverywhere("a", "1");
+      Member leader = cluster.awaitLeader();
+      long term = leader.node.term();
+      var role = leader.node.server().division().getInfo();
+      long idleSince = role.getRoleInfoProto().getRoleElapsedTimeMs();
+
+      TestCluster.await(
+          "answers after a whole election timeout without entries",
+          () -> {
+            var now = role.getRoleInfoProto();
+            assertThat(leader.node.isLeader()).isTrue();
+            long idle = now.getRoleElapsedTimeMs() - idleSince;
+            return now.getLeaderInfo().getFollowerInfoList().stream()
+                .allMatch(
+                    follower ->
+                        idle - follower.getLastRpcElapsedTimeMs()
+                            > cluster.electionTimeout.toMillis());
+          });
+
+      assertThat(cluster.members.values()).allMatch(member -> member.node.term() == term);
+    }
+  }
+
+  @Test
   void votesAreMadeDurableBeforeTheyCount() throws Exception {
     try (TestCluster cluster = TestCluster.of(3, root)) {
       Member leader = cluster.awaitLeader();

@@ -21,6 +21,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -39,7 +40,7 @@ final class TestCluster implements AutoCloseable {
     final List<Throwable> failures = new CopyOnWriteArrayList<>();
     final RaftNode node;
     private final AtomicInteger looks = new AtomicInteger();
-    private volatile long skippedNanos;
+    private final AtomicLong skippedNanos = new AtomicLong();
 
     Member(RaftConfig config, Keyring keyring) {
       id = config.self();
@@ -72,14 +73,14 @@ final class TestCluster implements AutoCloseable {
       if (Thread.currentThread().getName().startsWith("raft-watch")) {
         looks.incrementAndGet();
       }
-      return System.nanoTime() + skippedNanos;
+      return System.nanoTime() + skippedNanos.get();
     }
 
     /// Moves the member's clock forward, and waits until its watch has seen that or has failed it.
     void skip(Duration time) {
-      skippedNanos = time.toNanos();
+      skippedNanos.addAndGet(time.toNanos());
       var before = looks.get();
-      await("the watch", () -> looks.get() > before + 4 || !failures.isEmpty());
+      await("the watch", () -> looks.get() > before + 9 || !failures.isEmpty());
     }
   }
 

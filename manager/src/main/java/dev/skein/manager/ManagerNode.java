@@ -211,6 +211,7 @@ public final class ManagerNode implements AutoCloseable {
     Function<AlertSource, Notifier> notifier =
         source ->
             new Notifier(
+                store,
                 source,
                 alertSender,
                 calls,

@@ -56,7 +56,11 @@ public final class BackupScheduler extends LeaderThread {
   @Override
   protected void run() {
     while (pause(LOOK_AGAIN)) {
-      look(scheduled::run);
+      var state = store.state();
+      var cluster = state.cluster();
+      if ((cluster != null && cluster.getSpec().hasBackup()) || awaitChange(store, state)) {
+        look(scheduled::run);
+      }
     }
   }
 

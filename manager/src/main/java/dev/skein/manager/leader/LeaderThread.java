@@ -1,6 +1,8 @@
 package dev.skein.manager.leader;
 
 import dev.skein.model.Principals;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
 import io.grpc.Context;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
@@ -23,6 +25,20 @@ public abstract class LeaderThread implements LeaderRoutine {
   protected static boolean pause(Duration length) {
     LockSupport.parkNanos(length.toNanos());
     return !Thread.currentThread().isInterrupted();
+  }
+
+  /// Like [#pause], for a routine that has found no work in `seen`: waits until the state is
+  /// another, for `longest` at most.
+  public static boolean awaitChange(ClusterStore store, ClusterState seen, Duration longest) {
+    var waiting = Thread.currentThread();
+    try (var watch = store.watch(() -> LockSupport.unpark(waiting))) {
+      return pause(watch.initial() == seen ? longest : Duration.ZERO);
+    }
+  }
+
+  /// The same for a routine that only a change of the state gives work.
+  public static boolean awaitChange(ClusterStore store, ClusterState seen) {
+    return awaitChange(store, seen, Duration.ofMinutes(1));
   }
 
   @Override

@@ -7,6 +7,7 @@ import com.google.protobuf.Empty;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.leader.LeaderRoutine;
+import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.leader.ManagerConfig;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
@@ -242,10 +243,13 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     public void run() {
       while (!Thread.currentThread().isInterrupted()) {
         try {
-          if (Upgrades.isRunning(Upgrades.of(store.state()))) {
+          var state = store.state();
+          if (Upgrades.isRunning(Upgrades.of(state))) {
             round(UnaryResponse.await(store.read()));
-          } else if (Reboots.isRunning(Reboots.of(store.state()))) {
+          } else if (Reboots.isRunning(Reboots.of(state))) {
             rebootRound(UnaryResponse.await(store.read()));
+          } else {
+            var _ = LeaderThread.awaitChange(store, state);
           }
         } catch (StatusException e) {
           LOG.debug("the work goes on in the next round", e);

@@ -9,6 +9,8 @@ import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.ProblemType;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,6 +31,7 @@ public final class Notifier extends LeaderThread {
   private static final Duration HEARTBEAT_PERIOD = Duration.ofMinutes(1);
   private static final Duration SPACING_MAX = Duration.ofSeconds(30);
 
+  private final ClusterStore store;
   private final AlertSource source;
   private final AlertSender sender;
   private final Executor threads;
@@ -36,9 +39,11 @@ public final class Notifier extends LeaderThread {
   private final InstantSource clock;
   private final InstantSource steadyClock;
 
+  /// @param store has the channels
   /// @param threads gives each attempt to send a thread of its own
   /// @param blank makes an empty message with a new id
   public Notifier(
+      ClusterStore store,
       AlertSource source,
       AlertSender sender,
       Executor threads,
@@ -46,6 +51,7 @@ public final class Notifier extends LeaderThread {
       InstantSource clock,
       InstantSource steadyClock) {
     super("notifier");
+    this.store = store;
     this.source = source;
     this.sender = sender;
     this.threads = threads;
@@ -58,9 +64,11 @@ public final class Notifier extends LeaderThread {
   protected void run() throws InterruptedException {
     var served = new HashMap<String, Served>();
     try {
+      ClusterState seen;
       do {
+        seen = store.state();
         round(served);
-      } while (pause(PERIOD));
+      } while (pause(PERIOD) && (!served.isEmpty() || awaitChange(store, seen)));
     } finally {
       served.values().forEach(each -> each.delivery.cancel());
     }

@@ -35,9 +35,13 @@ enum RetentionTier {
     return stepAt(now - kept);
   }
 
-  /// Returns the step's slot in the ring. The ring has a spare slot, so that a late copy of the
-  /// oldest step does not replace the newest.
-  long slot(long start) {
-    return Math.floorMod(start / step, kept / step + 1);
+  /// The ring has a spare slot, so that a late copy of the oldest step does not replace the newest.
+  int slots() {
+    return (int) (kept / step) + 1;
+  }
+
+  /// Returns the step's slot in the ring.
+  int slot(long start) {
+    return Math.floorMod(start / step, slots());
   }
 }

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
+import java.util.EnumMap;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -24,15 +24,13 @@ public final class UsageStore implements AutoCloseable {
 
   private static final Held NOTHING = new Held(0, 0);
 
-  private record Slot(RetentionTier tier, long number) {}
-
   private record Held(long start, int rank) {}
 
   private final Path directory;
   private final BooleanSupplier hasRoom;
 
-  /// The contents of the files that have been read or written.
-  private final Map<Slot, Held> index = new HashMap<>();
+  /// The contents of each tier's files by their slots; null for those not read or written yet.
+  private final Map<RetentionTier, @Nullable Held[]> index = new EnumMap<>(RetentionTier.class);
 
   /// The read buffer, reused because a chart reads hundreds of files for a few rows of each.
   private byte[] buffer = new byte[0];
@@ -55,17 +53,22 @@ public final class UsageStore implements AutoCloseable {
 
   /// The rank of the step's record, or 0 if there is none.
   synchronized int rank(RetentionTier tier, long start) {
-    var slot = new Slot(tier, tier.slot(start));
-    if (!index.containsKey(slot)) {
-      load(slot);
+    var ring = ring(tier);
+    var slot = tier.slot(start);
+    if (ring[slot] == null) {
+      load(tier, slot);
     }
-    var held = index.getOrDefault(slot, NOTHING);
-    return held.start == start ? held.rank : 0;
+    var held = ring[slot];
+    return held != null && held.start == start ? held.rank : 0;
+  }
+
+  private @Nullable Held[] ring(RetentionTier tier) {
+    return index.computeIfAbsent(tier, each -> new Held[each.slots()]);
   }
 
   /// Lends the step's record to `reader`, and returns whether an undamaged record exists.
   synchronized boolean read(RetentionTier tier, long start, Consumer<UsageRecord> reader) {
-    var record = rank(tier, start) == 0 ? null : load(new Slot(tier, tier.slot(start)));
+    var record = rank(tier, start) == 0 ? null : load(tier, tier.slot(start));
     if (record == null || record.start() != start) {
       return false;
     }
@@ -73,9 +76,9 @@ public final class UsageStore implements AutoCloseable {
     return true;
   }
 
-  private @Nullable UsageRecord load(Slot slot) {
-    index.put(slot, NOTHING);
-    var file = path(slot).toFile();
+  private @Nullable UsageRecord load(RetentionTier tier, int slot) {
+    ring(tier)[slot] = NOTHING;
+    var file = path(tier, slot).toFile();
     var length = (int) Math.min(file.length(), UsageRecord.BYTES_MAX + 1);
     if (length == 0) {
       return null;
@@ -83,10 +86,10 @@ public final class UsageStore implements AutoCloseable {
     buffer = buffer.length < length ? new byte[length] : buffer;
     try (var in = new FileInputStream(file)) {
       var record = UsageRecord.parse(buffer, in.readNBytes(buffer, 0, length));
-      if (record.tier() != slot.tier) {
+      if (record.tier() != tier) {
         throw new IOException("it has steps of another length");
       }
-      index.put(slot, new Held(record.start(), record.rank()));
+      ring(tier)[slot] = new Held(record.start(), record.rank());
       return record;
     } catch (IOException e) {
       LOG.warn("ignoring {} of the history of usage: {}", file, e.getMessage());
@@ -108,11 +111,12 @@ public final class UsageStore implements AutoCloseable {
       if (!Files.isDirectory(directory)) {
         Files.createDirectory(directory);
       }
-      var slot = new Slot(record.tier(), record.tier().slot(record.start()));
-      index.put(slot, NOTHING);
-      Files.deleteIfExists(path(slot));
-      Files.write(path(slot), bytes);
-      index.put(slot, new Held(record.start(), record.rank()));
+      var tier = record.tier();
+      var slot = tier.slot(record.start());
+      ring(tier)[slot] = NOTHING;
+      Files.deleteIfExists(path(tier, slot));
+      Files.write(path(tier, slot), bytes);
+      ring(tier)[slot] = new Held(record.start(), record.rank());
       trouble = "";
       return true;
     } catch (IOException e) {
@@ -125,8 +129,8 @@ public final class UsageStore implements AutoCloseable {
     }
   }
 
-  private Path path(Slot slot) {
-    return directory.resolve(slot.tier.step + "s-" + slot.number);
+  private Path path(RetentionTier tier, int slot) {
+    return directory.resolve(tier.step + "s-" + slot);
   }
 
   boolean hasRoom() {

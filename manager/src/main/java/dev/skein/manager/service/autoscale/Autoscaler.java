@@ -3,6 +3,7 @@ package dev.skein.manager.service.autoscale;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.leader.LeaderThread;
+import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import io.grpc.StatusException;
 import java.time.Duration;
@@ -40,13 +41,19 @@ public final class Autoscaler extends LeaderThread {
     var core = new AutoscaleCore();
     var thread = Thread.currentThread();
     stats.onWanted(() -> LockSupport.unpark(thread));
-    while (pause(PERIOD)) {
-      scale(core);
+    var seen = ClusterState.empty();
+    while (pause(PERIOD) && (isNeeded(seen) || awaitChange(store, seen))) {
+      seen = store.state();
+      scale(core, seen);
     }
   }
 
-  private void scale(AutoscaleCore core) throws InterruptedException {
-    var decided = core.decide(store.state(), stats.fresh(), stats.takeWanted(), clock.instant());
+  private static boolean isNeeded(ClusterState state) {
+    return state.services().values().stream().anyMatch(AutoscaleCore::isScaled);
+  }
+
+  private void scale(AutoscaleCore core, ClusterState state) throws InterruptedException {
+    var decided = core.decide(state, stats.fresh(), stats.takeWanted(), clock.instant());
     for (var mutation : decided) {
       try {
         mutations.commit(mutation);

@@ -82,6 +82,7 @@ class NotifierTest {
     served.clear();
     notifier =
         new Notifier(
+            store,
             source,
             (channel, message) -> {
               if (channel.getName().equals(refusing)) {

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Makes what the launcher needs, at package time: the ahead-of-time caches of the client and of the
-# daemon, and the file that names them. Usage: prepare.sh TARGET [JAVA]
+# Makes what the launcher needs, at package time: the ahead-of-time caches of the client, the daemon
+# and the HTTP proxy, and the file that names them. Usage: prepare.sh TARGET [JAVA]
 #
 # A cache's name has the hash of the jars, because a JVM may run stale classes from the cache of a jar
 # that has changed. A cache that can't be made is not fatal: what it is for then starts more slowly.
-# SKEIN_TRAIN=client leaves out the daemon's cache, which takes most of the time.
+# SKEIN_TRAIN=client leaves out the caches of the daemon and the proxy, which take most of the time.
 set -eu
 target=$(cd "$1" && pwd)
 here=$(cd "$(dirname "$0")" && pwd)
@@ -46,11 +46,12 @@ client_cache=$target/client-$hash.aot
 stack_cache=$target/client-$hash-stack.aot
 daemon_cache=$target/daemon-$hash.aot
 manager_cache=$target/daemon-$hash-manager.aot
+proxy_cache=$target/proxy-$hash.aot
 
 # A cache also records its jars' times and the JVM, and depends on the flags.
 for cache in "$target"/*.aot*; do
   case $cache in
-    "$client_cache" | "$stack_cache" | "$daemon_cache" | "$manager_cache")
+    "$client_cache" | "$stack_cache" | "$daemon_cache" | "$manager_cache" | "$proxy_cache")
       [ -n "$(find "$target/skein-cli.jar" "$target"/lib/*.jar "$here/jvm-flags.sh" "$java" -cnewer "$cache")" ] || continue
       ;;
   esac
@@ -69,8 +70,9 @@ if [ ! -f "$stack_cache" ]; then
     dev.skein.cli.train.TrainStack >/dev/null 2>&1 || true
   keep "$stack_cache"
 fi
-if [ "${SKEIN_TRAIN:-}" != client ] && { [ ! -f "$daemon_cache" ] || [ ! -f "$manager_cache" ]; }; then
+if [ "${SKEIN_TRAIN:-}" != client ] && { [ ! -f "$daemon_cache" ] || [ ! -f "$manager_cache" ] || [ ! -f "$proxy_cache" ]; }; then
   . "$here/train-daemon.sh"
+  . "$here/train-proxy.sh"
 fi
 
 {

@@ -76,7 +76,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
   }
 
   void start() {
-    loop.connections.add(this);
+    loop.add(this);
     var _ = socket.closeFuture().addListener(_ -> closed());
     handshaking = port == null && loop.table.servesTlsAt(listener.address.getPort());
     socket.start(

@@ -1,7 +1,8 @@
 package dev.skein.ingress.http;
 
 import dev.skein.ingress.socket.DescriptorBudget;
-import dev.skein.proto.v1.ProxyStats;
+import dev.skein.proto.v1.ProxyCounts;
+import dev.skein.proto.v1.ProxyCounts.Refusals;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
@@ -25,6 +26,7 @@ final class ClientQuota {
   private static final int CLIENT_UNITS_MAX = 4_096;
   private static final int CONNECTION_UNITS = 2;
 
+  final AtomicInteger connections = new AtomicInteger();
   private final int max;
 
   /// Whether descriptors are so much scarcer than the heap that one unit covers a connection's
@@ -34,7 +36,6 @@ final class ClientQuota {
   private final DescriptorBudget budget;
   private final Map<Object, Integer> usedByOwner = new ConcurrentHashMap<>();
   private final Map<String, Long> refused = new ConcurrentHashMap<>();
-  private final AtomicInteger connections = new AtomicInteger();
   private final AtomicInteger routeConnections = new AtomicInteger();
   private final CompletableFuture<Void> unused = new CompletableFuture<>();
   private volatile boolean retiring;
@@ -90,10 +91,11 @@ final class ClientQuota {
     refused.merge(reason, 1L, Long::sum);
   }
 
-  ProxyStats.Builder stats() {
-    return ProxyStats.newBuilder()
-        .setOpenConnections(routeConnections.get())
-        .putAllRefused(Map.copyOf(refused));
+  ProxyCounts.Builder stats() {
+    var stats = ProxyCounts.newBuilder().setOpenConnections(routeConnections.get());
+    refused.forEach(
+        (why, count) -> stats.addRefused(Refusals.newBuilder().setReason(why).setCount(count)));
+    return stats;
   }
 
   /// Call it when no connection is admitted any more.

@@ -39,6 +39,7 @@ final class HttpLoop extends SocketLoop {
   private final Runnable flushAll = this::flushAll;
   private final long bufferBytesMax;
   private boolean shortage;
+  private boolean sweeping;
   private long warnedNanos;
 
   HttpLoop(IoEventLoop io, LongSupplier nanoTime, ProxyTable table, ClientQuota quota) {
@@ -47,8 +48,29 @@ final class HttpLoop extends SocketLoop {
     this.quota = quota;
     bufferBytesMax = PlatformDependent.maxDirectMemory() / 2 / table.config.eventLoopThreads();
     warnedNanos = now() - WARN_NANOS_MIN;
-    var _ =
-        io.scheduleWithFixedDelay(this::sweep, SWEEP_MILLIS, SWEEP_MILLIS, TimeUnit.MILLISECONDS);
+  }
+
+  void add(ClientConnection connection) {
+    if (!sweeping) {
+      sweeping = true;
+      // Nobody has looked for a shortage while the loop was empty.
+      sweep();
+      sweepLater();
+    }
+    connections.add(connection);
+  }
+
+  /// Sweeps until the loop has no client, no link and no buffer but its shared one.
+  private void sweepLater() {
+    Runnable next =
+        () -> {
+          sweep();
+          sweeping = !connections.isEmpty() || !links.isEmpty() || buffersInUse() > 1;
+          if (sweeping) {
+            sweepLater();
+          }
+        };
+    var _ = io.schedule(next, SWEEP_MILLIS, TimeUnit.MILLISECONDS);
   }
 
   long now() {

@@ -2,7 +2,7 @@ package dev.skein.ingress.http;
 
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.socket.StreamServer;
-import dev.skein.proto.v1.ProxyStats;
+import dev.skein.proto.v1.ProxyCounts;
 import dev.skein.proto.v1.ProxyUpdate;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.EpollIoHandler;
@@ -85,8 +85,13 @@ public final class HttpProxy implements AutoCloseable {
     closeDoors(door -> door.isAt(address));
   }
 
-  public ProxyStats stats() {
+  public ProxyCounts stats() {
     return quota.stats().addAllCounters(table.counters(loops.getFirst().now())).build();
+  }
+
+  /// How many clients are connected, at all ports.
+  public int connections() {
+    return quota.connections.get();
   }
 
   /// Accepts nothing more, and lets the clients move on without losing a request.

@@ -59,6 +59,10 @@ final class UpstreamPool {
     multiplexed.values().removeIf(Collection::isEmpty);
   }
 
+  boolean isEmpty() {
+    return idle.isEmpty() && multiplexed.isEmpty();
+  }
+
   /// Closes the connections. Call this when no exchange uses them any more.
   void close() {
     idle.values().forEach(links -> links.forEach(Http1Upstream::close));

@@ -2,7 +2,6 @@ package dev.skein.ingress.process;
 
 import dev.skein.host.cgroup.ContainmentDetector;
 import dev.skein.host.process.DaemonPriority;
-import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
 import dev.skein.model.ReleaseInfo;
 import java.io.File;
@@ -14,11 +13,12 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 
 /// Starts a proxy with the JVM and the jars of this process.
 ///
 /// @param address the node's
-/// @param classPath of the proxy's JVM
+/// @param classPath of the proxy's JVM, unless the program's directory has its libraries
 /// @param javaOptions the operator's, separated by white space
 public record ProxyCommand(
     ProxyDirectory directory, InetAddress address, String classPath, String javaOptions) {
@@ -26,19 +26,23 @@ public record ProxyCommand(
 
   /// The serial collector needs the least memory and has the cheapest barriers. Next to nothing of
   /// a request survives, so its pauses are short, and new objects cost less than Netty's recycled
-  /// ones. The rest keeps the JVM out of /tmp.
+  /// ones. The young generation grows with the old one, that is with the number of clients. The
+  /// intervals let the JVM's own threads sleep, and the rest keeps it out of /tmp.
   private static final String FLAGS =
       """
-      -XX:+UseSerialGC -Xms24m -Xmn12m -Xmx512m -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError
-      -XX:TrimNativeHeapInterval=10000 -XX:-UsePerfData -XX:+DisableAttachMechanism
+      -XX:+UseSerialGC -Xms12m -Xmx512m -XX:NewSize=4m -XX:MaxNewSize=16m -XX:+UseCompactObjectHeaders
+      -XX:-ShrinkHeapInSteps -XX:MinHeapFreeRatio=25 -XX:MaxHeapFreeRatio=40 -XX:+ExitOnOutOfMemoryError
+      -XX:+UnlockDiagnosticVMOptions -XX:AsyncDeflationInterval=10000 -XX:ServiceThreadCleanupInterval=10000
+      -XX:TrimNativeHeapInterval=10000 -XX:-UsePerfData -XX:+DisableAttachMechanism -Xlog:cds*=off,aot*=off
       --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
       -Dio.netty.leakDetection.level=disabled -Dio.netty.machineId=00:00:00:00:00:00
-      -Dio.netty.recycler.maxCapacityPerThread=0
+      -Dio.netty.recycler.maxCapacityPerThread=0 -Dio.netty.jfr.enabled=false
       """;
 
-  /// The daemon's start-up cache has most classes that a proxy loads.
-  private static final List<String> INHERITED =
-      List.of("-XX:SharedArchiveFile=", "-Djava.library.path=");
+  /// The libraries that a proxy uses. The index of every jar on its class path stays in its heap.
+  private static final String JARS =
+      "{skein-host,skein-ingress-lb,skein-metrics,skein-proto,"
+          + "netty,protobuf-java,gson,slf4j,commons-codec,bcprov}-*.jar";
 
   /// With the operator's options from the environment.
   public static ProxyCommand of(ProxyDirectory directory, InetAddress address) {
@@ -67,11 +71,28 @@ public record ProxyCommand(
   private List<String> java() {
     var words = new ArrayList<String>();
     words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    ProcFs.arguments(ProcessHandle.current().pid()).stream()
-        .filter(word -> INHERITED.stream().anyMatch(word::startsWith))
-        .forEach(words::add);
+    words.add("-Djava.library.path=" + System.getProperty("java.library.path"));
+    // The JVM moves a cache to a random address, which copies it. Its default cache has other
+    // classes.
+    var caches = files(ReleaseInfo.home(), "proxy-*.aot");
+    words.add(caches.isEmpty() ? "-Xshare:off" : "-XX:SharedArchiveFile=" + caches.getFirst());
     words.addAll(List.of((FLAGS + javaOptions).strip().split("\\s+", -1)));
     return words;
+  }
+
+  /// Reads the directory anew for each proxy, because an upgrade may have replaced it.
+  private String ownClassPath() {
+    var jars = files(ReleaseInfo.home().resolve("lib"), JARS);
+    return jars.isEmpty() ? classPath : String.join(File.pathSeparator, jars);
+  }
+
+  /// In the same order on every file system, as a cache demands; none if the directory is missing.
+  private static List<String> files(Path directory, String glob) {
+    try (var files = Files.newDirectoryStream(directory, glob)) {
+      return StreamSupport.stream(files.spliterator(), false).map(Path::toString).sorted().toList();
+    } catch (IOException e) {
+      return List.of();
+    }
   }
 
   Process start(String build) throws IOException {
@@ -96,7 +117,7 @@ public record ProxyCommand(
     var environment = builder.environment();
     environment.clear();
     // Not an argument, which would fill the screen of `ps`.
-    environment.put("CLASSPATH", classPath);
+    environment.put("CLASSPATH", ownClassPath());
     environment.put("LC_ALL", "C.UTF-8");
     environment.put("MALLOC_ARENA_MAX", "4");
     var process = DaemonPriority.start(builder);

@@ -1,5 +1,6 @@
 package dev.skein.ingress.process;
 
+import com.google.protobuf.UnknownFieldSet;
 import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.http.HttpProxy;
@@ -42,6 +43,7 @@ public final class ProxyMain {
   /// How many looks in a row must find the proxy deserted; a daemon may be about to connect.
   private static final int DESERTED_LOOKS = 5;
 
+  private static final int QUIET_CONNECTIONS = 32;
   private static final int ORDER_BYTES_MAX = 256 << 20;
   private static final long ACCESS_LOG_BYTES = 32 << 20;
 
@@ -62,6 +64,7 @@ public final class ProxyMain {
   private volatile boolean connected;
 
   private volatile @Nullable CompletableFuture<Void> retired;
+  private long restingHeapBytes = Runtime.getRuntime().totalMemory();
 
   private ProxyMain(HttpProxy proxy, ProxyReports reports, String build) {
     this.proxy = proxy;
@@ -94,7 +97,7 @@ public final class ProxyMain {
             reports,
             words[3]);
     Runtime.getRuntime().addShutdownHook(new Thread(main::finish));
-    Thread.ofPlatform().name("proxy-watch").daemon().start(() -> main.watch(journal));
+    var watcher = Thread.ofPlatform().name("proxy-watch").daemon().start(() -> main.watch(journal));
     while (true) {
       try (var daemon = ProxyControlSocket.accept(server)) {
         main.connected = true;
@@ -106,6 +109,7 @@ public final class ProxyMain {
       } finally {
         main.visited.set(true);
         main.connected = false;
+        LockSupport.unpark(watcher);
         reports.hungUp();
       }
     }
@@ -126,7 +130,7 @@ public final class ProxyMain {
     var own = List.copyOf(sockets.values());
     var hello =
         ProxyHello.newBuilder().setBuild(build).setRetiring(retired != null).setSockets(own.size());
-    reports.greet(daemon, ProxyReport.newBuilder().setHello(hello).setStats(proxy.stats()), own);
+    reports.greet(daemon, withStats().setHello(hello), own);
     while (true) {
       var order = ProxyOrder.parseFrom(daemon.receive(ORDER_BYTES_MAX));
       if (order.getUpdate().hasMesh()) {
@@ -140,8 +144,26 @@ public final class ProxyMain {
       if (order.getRetire()) {
         var _ = retire(RETIREMENT_MAX);
       }
-      var answer = ProxyReport.newBuilder().setDone(true);
-      reports.tell(order.getCount() ? answer.setStats(proxy.stats()) : answer);
+      reports.tell((order.getCount() ? withStats() : ProxyReport.newBuilder()).setDone(true));
+      shrinkHeap();
+    }
+  }
+
+  /// The daemon reads these bytes as the field `stats`; see `ProxyCounts`.
+  private ProxyReport.Builder withStats() {
+    var stats = UnknownFieldSet.Field.newBuilder().addLengthDelimited(proxy.stats().toByteString());
+    var fields =
+        UnknownFieldSet.newBuilder().addField(ProxyReport.STATS_FIELD_NUMBER, stats.build());
+    return ProxyReport.newBuilder().setUnknownFields(fields.build());
+  }
+
+  /// Gives back what a crowd of clients has left. The serial collector shrinks the heap only in a
+  /// full collection, and a quiet proxy never needs one.
+  private void shrinkHeap() {
+    var runtime = Runtime.getRuntime();
+    if (runtime.totalMemory() > 2 * restingHeapBytes && proxy.connections() <= QUIET_CONNECTIONS) {
+      runtime.gc();
+      restingHeapBytes = runtime.totalMemory();
     }
   }
 
@@ -174,7 +196,7 @@ public final class ProxyMain {
   }
 
   private void end() {
-    reports.tell(ProxyReport.newBuilder().setStats(proxy.stats()));
+    reports.tell(withStats());
     proxy.close();
     reports.flush();
     Runtime.getRuntime().halt(0);
@@ -190,6 +212,9 @@ public final class ProxyMain {
   private void watch(Path journal) {
     long known = 0;
     for (int looks = 0; looks < DESERTED_LOOKS; ) {
+      while (connected) {
+        LockSupport.park();
+      }
       LockSupport.parkNanos(WATCH_PERIOD.toNanos());
       long changed = lastChange(journal);
       boolean alone = !connected && !visited.getAndSet(false);

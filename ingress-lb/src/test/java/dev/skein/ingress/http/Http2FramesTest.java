@@ -14,6 +14,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.ingress.TestClient;
+import dev.skein.proto.v1.ProxyStats;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http2.DefaultHttp2HeadersDecoder;
 import io.netty.handler.codec.http2.Http2Error;
@@ -200,7 +201,8 @@ class Http2FramesTest {
               }
             })
         .isInstanceOf(SocketException.class);
-    assertThat(front.proxy.stats().getRefusedMap()).containsKey("flood");
+    assertThat(ProxyStats.parseFrom(front.proxy.stats().toByteString()).getRefusedMap())
+        .containsKey("flood");
   }
 
   @Test

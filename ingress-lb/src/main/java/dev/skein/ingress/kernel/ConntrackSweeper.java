@@ -50,7 +50,6 @@ final class ConntrackSweeper {
   private final Map<PortMapping, Endpoint> former = new HashMap<>();
 
   private boolean changing;
-  private boolean due;
 
   ConntrackSweeper(
       Conntrack conntrack, KernelCounters traffic, MeshConfig config, Consumer<String> drained) {
@@ -100,14 +99,13 @@ final class ConntrackSweeper {
     former.keySet().removeIf(route -> before.containsKey(route.port()));
   }
 
-  /// Records that the kernel has the table, and asks for a sweep.
+  /// Records that the kernel has the table. A sweep must follow.
   synchronized void written() {
     changing = false;
-    due = true;
     advance(Drain.CHOSEN, Drain.CLOSED);
   }
 
-  /// Reports the task once the kernel has no connection to it.
+  /// Reports the task once the kernel has no connection to it. A sweep must follow.
   synchronized void drain(String taskId) {
     drains.put(taskId, changing ? Drain.CHOSEN : Drain.CLOSED);
   }
@@ -116,17 +114,16 @@ final class ConntrackSweeper {
     drains.replaceAll((_, drain) -> drain == from ? to : drain);
   }
 
-  /// Does nothing unless a sweep is due, the last one failed, or a task drains.
-  ///
+  /// Whether the last sweep failed, or a task drains. For the sweeping thread.
+  synchronized boolean isBusy() {
+    return !finished || !drains.isEmpty();
+  }
+
   /// @param inKernel whether the kernel has the mesh's table
   void sweep(BooleanSupplier inKernel) throws IOException {
     boolean draining;
     synchronized (this) {
       draining = !drains.isEmpty();
-      if (!draining && !due && finished) {
-        return;
-      }
-      due = false;
       advance(Drain.CLOSED, Drain.SWEPT);
     }
     finished = false;

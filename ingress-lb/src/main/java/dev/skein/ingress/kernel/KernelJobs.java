@@ -8,6 +8,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,6 +24,15 @@ final class KernelJobs implements AutoCloseable {
 
   /// Large tables take long to read. The pause is then this many times as long, up to a maximum.
   private static final int PAUSE_PER_WORK = 10;
+
+  /// @param wakes 0 while the job rests
+  private record Job(
+      String what,
+      IoRunnable step,
+      BooleanSupplier busy,
+      Duration pauseMin,
+      Duration pauseMax,
+      AtomicLong wakes) {}
 
   private final LongSupplier nanoTime;
   private final Map<String, String> failures = new ConcurrentHashMap<>();
@@ -58,23 +69,39 @@ final class KernelJobs implements AutoCloseable {
     return failures.get(what);
   }
 
-  /// Attempts a step again and again until [#close].
-  void repeat(String what, IoRunnable step, Duration pauseMin, Duration pauseMax) {
-    threads.execute(() -> run(what, step, pauseMin, pauseMax));
+  /// Attempts a step after each wake-up, and again and again while it is busy, until [#close]. A
+  /// pause follows each attempt.
+  ///
+  /// @return wakes the job, without waiting
+  Runnable job(
+      String what, IoRunnable step, BooleanSupplier busy, Duration pauseMin, Duration pauseMax) {
+    var job = new Job(what, step, busy, pauseMin, pauseMax, new AtomicLong());
+    return () -> {
+      if (job.wakes.getAndIncrement() == 0) {
+        threads.execute(() -> run(job));
+      }
+    };
   }
 
-  private void run(String what, IoRunnable step, Duration pauseMin, Duration pauseMax) {
+  private void run(Job job) {
+    long answered = job.wakes.get();
     long start = nanoTime.getAsLong();
     try {
-      attempt(what, step);
+      attempt(job.what, job.step);
     } catch (RuntimeException bug) {
-      log.error("the kernel's mesh can't {}", what, bug);
+      log.error("the kernel's mesh can't {}", job.what, bug);
     }
     long pause = (nanoTime.getAsLong() - start) * PAUSE_PER_WORK;
+    Runnable next =
+        () -> {
+          if (job.busy.getAsBoolean() || !job.wakes.compareAndSet(answered, 0)) {
+            run(job);
+          }
+        };
     var _ =
         threads.schedule(
-            () -> run(what, step, pauseMin, pauseMax),
-            Math.clamp(pause, pauseMin.toNanos(), pauseMax.toNanos()),
+            next,
+            Math.clamp(pause, job.pauseMin.toNanos(), job.pauseMax.toNanos()),
             TimeUnit.NANOSECONDS);
   }
 

@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 /// Nothing else holds or needs that lock: probes, sweeps and listings have their own threads.
 public final class KernelMesh implements IngressMesh {
 
-  /// How often drains and probes are looked at.
+  /// How often drains and probes are looked at, while there are any.
   private static final Duration TICK = Duration.ofMillis(100);
 
   /// How often counters are read and damage is repaired.
@@ -68,6 +68,8 @@ public final class KernelMesh implements IngressMesh {
   private final TunnelProbes probes = new TunnelProbes();
   private final KernelJobs jobs;
   private final ConntrackSweeper sweeper;
+  private final Runnable wakeProbes;
+  private final Runnable wakeSweeps;
 
   private volatile Consumer<String> drained = task -> {};
   private volatile boolean wanted;
@@ -99,6 +101,16 @@ public final class KernelMesh implements IngressMesh {
     nft = new NftTable(host, traffic);
     jobs = new KernelJobs(nanoTime);
     sweeper = new ConntrackSweeper(conntrack, traffic, config, task -> drained.accept(task));
+    wakeProbes =
+        jobs.job(
+            "probe other nodes", this::probe, () -> hasPeers() || !probes.isEmpty(), TICK, TICK);
+    wakeSweeps =
+        jobs.job(
+            "follow its connections",
+            () -> sweeper.sweep(nft::isWritten),
+            sweeper::isBusy,
+            TICK,
+            PAUSE_MAX);
     proxy.onDrained(this::proxyDrained);
   }
 
@@ -133,12 +145,6 @@ public final class KernelMesh implements IngressMesh {
     sweeper.expect(next);
     var status = proxy.apply(next);
     follow(status);
-    if ((wanted || !clean) && !watching) {
-      watching = true;
-      jobs.repeat("probe other nodes", this::probe, TICK, TICK);
-      jobs.repeat("follow its connections", () -> sweeper.sweep(nft::isWritten), TICK, PAUSE_MAX);
-      jobs.repeat("repair its table and tunnel", this::repair, ROUND, PAUSE_MAX);
-    }
     return withSctp(status);
   }
 
@@ -174,6 +180,14 @@ public final class KernelMesh implements IngressMesh {
   private void follow(MeshStatus status) {
     jobs.attempt(WRITE, () -> write(status));
     sweeper.written();
+    if (!watching && table != null && (wanted || !clean)) {
+      watching = true;
+      jobs.job("repair its table and tunnel", this::repair, () -> true, ROUND, PAUSE_MAX).run();
+    }
+    if (watching) {
+      wakeProbes.run();
+      wakeSweeps.run();
+    }
   }
 
   /// Makes the kernel's rules match the table. A port that another program has bound gets none.
@@ -218,13 +232,21 @@ public final class KernelMesh implements IngressMesh {
 
   private void repair() throws IOException {
     synchronized (this) {
-      follow(proxy.status());
+      // Ports may have been bound meanwhile, and have connections to count.
+      if (!planned.isEmpty() || !nft.isWritten()) {
+        follow(proxy.status());
+      }
     }
     nft.repair();
     var written = nft.tunnel();
-    if (written != null) {
+    if (written != null && hasPeers()) {
       TunnelProbes.announce(written);
     }
+  }
+
+  private boolean hasPeers() {
+    var written = nft.tunnel();
+    return written != null && !written.others().isEmpty();
   }
 
   private void probe() throws IOException {
@@ -253,6 +275,7 @@ public final class KernelMesh implements IngressMesh {
   private void proxyDrained(String taskId) {
     if (wanted) {
       sweeper.drain(taskId);
+      wakeSweeps.run();
     } else {
       drained.accept(taskId);
     }

@@ -3,6 +3,7 @@ package dev.skein.ingress.kernel;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.net.NetworkChanges;
 import java.io.IOException;
 import java.net.NetworkInterface;
 import java.util.ArrayList;
@@ -30,6 +31,10 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
   static final String LINK = "skmesh";
   static final int VNI = 4096;
 
+  /// What can undo [#ensure], besides the packet filter. The numbers are the groups of IPv4's rules
+  /// and settings.
+  static final int CHANGES = NetworkChanges.ROUTES | NetworkChanges.NEIGHBOURS | 0x80 | 0x80_0000;
+
   private static final Logger log = LoggerFactory.getLogger(MeshTunnel.class);
   private static final int VXLAN_BYTES = 50;
   private static final int TCP_IP_BYTES = 40;
@@ -53,7 +58,7 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
 
   /// Makes or corrects the link and the way to each peer.
   void ensure() throws IOException {
-    var found = host.ip(List.of("rule show", "link show type vxlan"));
+    var found = host.ip(List.of("rule show", "link show type vxlan", "address show to " + ADDRESS));
     var commands = new ArrayList<String>();
     if (!found.contains(LINK + ":")) {
       commands.add(
@@ -66,7 +71,10 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
     }
     int mtu = pathMtu == 0 ? host.mtu(self().dataAddress()) : pathMtu - VXLAN_BYTES;
     commands.add("link set %s mtu %s up".formatted(LINK, mtu));
-    commands.add("address replace %s dev %s scope host".formatted(ADDRESS, LINK));
+    if (!found.contains(ADDRESS + " scope host " + LINK)) {
+      // Only if necessary: the kernel would announce it as a change.
+      commands.add("address replace %s dev %s scope host".formatted(ADDRESS, LINK));
+    }
     var stale = marks(found);
     var forwarding = new ArrayList<String>();
     for (var peer : others()) {

@@ -1,6 +1,8 @@
 package dev.skein.ingress.kernel;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.host.net.Firewall;
+import dev.skein.host.net.NetworkChanges;
 import dev.skein.host.net.Nftables;
 import dev.skein.ingress.PortKey;
 import java.io.IOException;
@@ -27,6 +29,12 @@ final class NftTable implements AutoCloseable {
   /// Held while the tunnel changes. Taken after this object's lock, or alone.
   private final Object tunnelLock = new Object();
 
+  /// Guarded by [#tunnelLock].
+  private final NetworkChanges changes;
+
+  /// The packet filter's version before the last repair; null if that failed.
+  private @Nullable Object repairedFilter;
+
   /// Null while the kernel's table is missing or unknown.
   private volatile @Nullable MeshTunnel writtenFor;
 
@@ -34,12 +42,12 @@ final class NftTable implements AutoCloseable {
   private final AtomicInteger generation = new AtomicInteger();
 
   private String frame = "";
-  private Map<PortKey, PortChain> written = Map.of();
+  private volatile Map<PortKey, PortChain> written = Map.of();
   private @Nullable Nftables netlink;
 
   NftTable(Namespace host, KernelCounters traffic) {
     this.host = host;
-
+    changes = new NetworkChanges(host, MeshTunnel.CHANGES);
     this.traffic = traffic;
   }
 
@@ -70,16 +78,30 @@ final class NftTable implements AutoCloseable {
     replace(tunnel, rules);
   }
 
-  /// Reads the counters, and restores table and tunnel if somebody has changed them.
+  /// Reads the counters, and restores table and tunnel if somebody has changed them. Without
+  /// published ports and without a change, it runs no program. One thread repairs.
   void repair() throws IOException {
-    if (isWritten() && !looksComplete()) {
+    if (!isWritten()) {
+      return;
+    }
+    var filter = Firewall.version(host);
+    boolean suspect = hasNetworkChanged() || !filter.equals(repairedFilter);
+    repairedFilter = null;
+    if ((suspect || !written.isEmpty()) && !looksComplete()) {
       check();
     }
     synchronized (tunnelLock) {
       var tunnel = writtenFor;
-      if (tunnel != null) {
+      if (suspect && tunnel != null) {
         tunnel.ensure();
       }
+    }
+    repairedFilter = filter;
+  }
+
+  private boolean hasNetworkChanged() throws IOException {
+    synchronized (tunnelLock) {
+      return changes.any();
     }
   }
 
@@ -169,6 +191,9 @@ final class NftTable implements AutoCloseable {
   public synchronized void close() throws IOException {
     try (var _ = netlink) {
       netlink = null;
+      synchronized (tunnelLock) {
+        changes.close();
+      }
     }
   }
 }

@@ -55,6 +55,11 @@ final class TunnelProbes {
         .collect(Collectors.toSet());
   }
 
+  /// Whether no node is being probed or remembered.
+  synchronized boolean isEmpty() {
+    return open.isEmpty() && misses.isEmpty();
+  }
+
   /// Probes every peer that has no probe under way, at most once a period.
   synchronized void send(MeshTunnel tunnel, LongSupplier nanoTime) throws IOException {
     long nowNanos = nanoTime.getAsLong();

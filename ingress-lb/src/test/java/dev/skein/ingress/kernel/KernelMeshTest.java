@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.host.net.NetworkChanges;
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
@@ -270,6 +271,40 @@ class KernelMeshTest {
         Await.until(
             "the task sees the client",
             () -> assertDoesNotThrow(node::ask).equals(task + KernelTestbed.CLIENT));
+      }
+    }
+  }
+
+  @Test
+  void eachKindOfDamageAsksForARepairAndARepairAsksForNone() throws IOException {
+    var host = site.outside;
+    var peers = new ArrayList<TunnelPeer>();
+    for (var text : List.of(KernelTestbed.CLIENT, "10.9.0.1")) {
+      var address = InetAddress.ofLiteral(text);
+      peers.add(new TunnelPeer(address, address, peers.size()));
+    }
+    var tunnel = new MeshTunnel(host, peers, 4789, 0);
+    var peer = peers.getLast();
+    try (var changes = new NetworkChanges(host, MeshTunnel.CHANGES)) {
+      for (var damage :
+          List.of(
+              "ip link set skmesh mtu 1000",
+              "ip rule delete pref 90",
+              "ip route flush table " + peer.mark(),
+              "ip neigh delete 10.9.0.1 dev skmesh",
+              "bridge fdb delete " + peer.mac() + " dev skmesh",
+              "sysctl net.ipv4.conf.skmesh.rp_filter=1",
+              "ip address flush dev skmesh")) {
+        Await.until(
+            "a repair changes nothing",
+            () ->
+                assertDoesNotThrow(
+                    () -> {
+                      tunnel.ensure();
+                      return !changes.any();
+                    }));
+        host.run(damage.split(" "));
+        assertThat(changes.any()).as(damage).isTrue();
       }
     }
   }

@@ -135,7 +135,7 @@ class ProxyProcessTest {
 
   @Test
   void aProxyWithoutRootServesWhileThereIsARoute() throws Exception {
-    var mesh = daemon("");
+    var mesh = daemon("-Xlog:class+load:file=" + node.resolve("classes"));
     mesh.route(routing()).get();
     assertThat(mesh.apply(EndpointTable.EMPTY).listening()).isEmpty();
     assertThat(mesh.isRoutePort(httpsPort)).isTrue();
@@ -163,6 +163,12 @@ class ProxyProcessTest {
     Await.until(
         "the access log has a line",
         () -> directory.path().resolve("log/access.log").toFile().length() > 0);
+
+    assertThat(requests(mesh)).isEqualTo(1);
+    // The messages' descriptors would take a tenth of its memory.
+    assertThat(Files.readAllLines(node.resolve("classes")))
+        .anyMatch(line -> line.contains(".HttpCounters "))
+        .noneMatch(line -> line.contains(".DescriptorProtos"));
 
     var slow = slowRequest();
     mesh.apply(EndpointTable.EMPTY);

@@ -4,7 +4,10 @@
 
 # visit OPTION...: a request to the route. Without curl, the cache has only the classes of the start.
 visit() {
-  command -v curl >/dev/null || return 0
+  if ! command -v curl >/dev/null; then
+    grep -q HttpListener "$work/proxy-classes"
+    return
+  fi
   curl -q --fail --silent --insecure --noproxy '*' --max-time 10 --resolve "train.localhost:8443:$network.1" "$@" \
     https://train.localhost:8443/
 }
@@ -13,7 +16,7 @@ serve_route() {
   until_ok client proxy info || return 1
   client proxy swarm init --advertise-addr "$network.1" --listen-addr "$network.1" || return 1
   client proxy swarm update --http-port 8080 --https-port 8443 || return 1
-  client proxy service create --name train --route train.localhost:80 --process -- \
+  client proxy service create --name train --detach --route train.localhost:80 --process -- \
     "$java" -XX:TieredStopAtLevel=1 -cp "$client_jars" dev.skein.cli.Main whoami || return 1
   until_ok visit --http1.1 && visit
 }
@@ -26,6 +29,7 @@ daemons=$!
 serve_route >"$work/train.log" 2>&1 || cat "$work/train.log" "$work/proxy.log" >&2
 # The proxy has printed its class path, one jar on each line.
 proxy_jars=$(sed -n 's/^ *\(java.class.path = \)\{0,1\}\(\/.*\.jar\)$/\2/p' "$work/proxy/worker/proxy/output" | paste -sd: -)
+# Its end would add classes.
 cp "$work/proxy-classes" "$work/classes" || true
 # This ends the proxy and the task.
 client proxy swarm leave --force >/dev/null || true

@@ -18,7 +18,9 @@ serve_route() {
   client proxy swarm update --http-port 8080 --https-port 8443 || return 1
   client proxy service create --name train --detach --route train.localhost:80 --process -- \
     "$java" -XX:TieredStopAtLevel=1 -cp "$client_jars" dev.skein.cli.Main whoami || return 1
-  until_ok visit --http1.1 && visit
+  until_ok visit --http1.1 || return 1
+  # Not every curl speaks HTTP/2.
+  visit --http2 || true
 }
 
 (

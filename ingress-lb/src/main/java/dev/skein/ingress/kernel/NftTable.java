@@ -1,7 +1,7 @@
 package dev.skein.ingress.kernel;
 
-import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Firewall;
+import dev.skein.host.net.Namespace;
 import dev.skein.host.net.NetworkChanges;
 import dev.skein.host.net.Nftables;
 import dev.skein.ingress.PortKey;

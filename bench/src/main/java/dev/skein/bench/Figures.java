@@ -1,6 +1,7 @@
 package dev.skein.bench;
 
 import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,6 +59,13 @@ public final class Figures {
     var fields = Files.readAllLines(Path.of("/proc/stat")).getFirst().split(" +", -1);
     var ticks = IntStream.of(1, 2, 3, 6, 7).mapToLong(i -> Long.parseLong(fields[i])).sum();
     return ticks * 1e6 / ProcFs.TICKS_PER_SECOND;
+  }
+
+  /// The heap of a JVM after a full collection.
+  public static long liveHeapBytes(long pid) throws IOException {
+    var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
+    var histogram = Programs.output(List.of(jcmd, "" + pid, "GC.class_histogram")).strip();
+    return Long.parseLong(histogram.substring(histogram.lastIndexOf(' ') + 1));
   }
 
   /// Prints a figure.

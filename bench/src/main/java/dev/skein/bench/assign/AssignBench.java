@@ -1,103 +1,175 @@
 package dev.skein.bench.assign;
 
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.RequestTarget;
-import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.ProcessServiceSpec;
+import dev.skein.cli.format.Json;
+import dev.skein.host.process.MemoryUse;
 import dev.skein.model.RealTime;
-import dev.skein.node.identity.IdentityStore;
-import dev.skein.node.identity.NodeTls;
-import dev.skein.proto.v1.ControlGrpc;
-import dev.skein.proto.v1.ListRequest;
-import dev.skein.proto.v1.ObjectKind;
-import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import java.io.IOException;
-import java.time.InstantSource;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 
-/// Measures the time from creating a service until every replica is planned, stored by a quorum,
-/// assigned and delivered to its worker, and until the managers know that all run. There are three
-/// manager daemons; the workers are in this process and speak the real protocol over their own
-/// connections.
+/// Measures the leader of three managers with a tenth of the simulated workers and with all, and
+/// then kills it. Each worker has ten tasks. One of them belongs to a service with a published port
+/// and an overlay network, so that service's tables grow with the cluster.
 ///
-/// Arguments: replicas (10,000), workers (1,000), rounds (3).
+/// Arguments: workers (1,000), idle seconds (20).
 @RealTime
 public final class AssignBench {
+  private static final int PLAIN_TASKS_PER_WORKER = 9;
+  private static final int SETTLE_SECONDS = 5;
+  private static final int LOOK_AGAIN_MS = 250;
 
-  private AssignBench() {}
+  private final LocalCluster cluster;
+  private final SimulatedFleet fleet;
 
-  /// Runs all rounds.
+  private AssignBench(LocalCluster cluster, SimulatedFleet fleet) {
+    this.cluster = cluster;
+    this.fleet = fleet;
+  }
+
+  /// Runs the measurements. Fails if a worker is called down or a task is replaced.
   public static void main(String[] args) throws Exception {
-    var replicas = args.length > 0 ? Integer.parseInt(args[0]) : 10_000;
-    var count = args.length > 1 ? Integer.parseInt(args[1]) : 1_000;
-    var rounds = args.length > 2 ? Integer.parseInt(args[2]) : 3;
+    var workers = args.length > 0 ? Integer.parseInt(args[0]) : 1_000;
+    var idleSeconds = args.length > 1 ? Integer.parseInt(args[1]) : 20;
     Figures.printHost();
     try (var cluster = LocalCluster.start(3, 0);
-        var workers = SimulatedFleet.join(cluster, count)) {
-
-      for (var i = 0; i < rounds; i++) {
-        round(cluster, workers, "assign-" + i, replicas);
-      }
+        var fleet = SimulatedFleet.join(cluster, workers / 10)) {
+      var bench = new AssignBench(cluster, fleet);
+      bench.createServices();
+      var small = bench.measure(idleSeconds);
+      fleet.growTo(cluster, workers);
+      bench
+          .measure(idleSeconds)
+          .forEach(
+              (what, large) -> {
+                var before = small.getOrDefault(what, 0.0);
+                Figures.print(what, "%.1f; %.1f (%.1f x)".formatted(before, large, large / before));
+              });
+      bench.killLeader();
     }
     Figures.print("load at the end", Figures.load());
   }
 
-  private static void round(LocalCluster cluster, SimulatedFleet workers, String name, int replicas)
-      throws IOException {
-    var spec = SimulatedFleet.service(name, replicas);
+  private void createServices() throws IOException {
+    var network = "{Name: net, Driver: overlay, IPAM: {Config: [{Subnet: '10.89.0.0/16'}]}}";
+    var container = "{Runtime: container, ContainerSpec: {Image: '127.89.0.1/web'}}";
+    var web = new ProcessServiceSpec(SimulatedFleet.service("web", 0)).publish(0);
+    web.with("TaskTemplate", container).with("TaskTemplate", "{Networks: [{Target: net}]}");
     try (var client = cluster.leader().client()) {
-      var start = System.nanoTime();
-      client.post("/services/create", spec);
-      LocalCluster.await(name + " is not assigned", 5, () -> workers.tasks() == replicas);
-      var delivered = (System.nanoTime() - start) / 1e9;
-      LocalCluster.await(
-          name + " does not run", 50, () -> LocalCluster.running(client, name) == replicas);
-      var running = (System.nanoTime() - start) / 1e9;
-      requireAllAssigned(cluster, replicas);
-      Figures.print(
-          name + ", " + replicas + " tasks delivered to " + workers.size() + " workers",
-          "%.2f s, %.0f tasks/s; all known to run after %.2f s"
-              .formatted(delivered, replicas / delivered, running));
-      remove(client, workers, name);
+      client.post("/networks/create", JsonParser.parseString(network));
+      client.post("/services/create", web.spec());
+      client.post("/services/create", SimulatedFleet.service("plain", 0));
     }
   }
 
-  /// Checks the workers' count against the cluster's state.
-  private static void requireAllAssigned(LocalCluster cluster, int replicas) throws IOException {
+  private Map<String, Double> measure(int idleSeconds) throws Exception {
     var leader = cluster.leader();
-    var identity = new IdentityStore(leader.data().resolve("identity.pem")).load().orElseThrow();
-    var tls = new NodeTls(identity, InstantSource.system());
-    var assigned = 0;
-    try (var channels = new ManagerChannels(tls.channelCredentials())) {
-      var request = ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_TASK).build();
-      var pages = ControlGrpc.newBlockingStub(channels.to(leader.rpc())).list(request);
-      while (pages.hasNext()) {
-        for (var object : pages.next().getObjectsList()) {
-          assigned += isAssigned(object.getTask()) ? 1 : 0;
+    requireNoWorkerDown(leader, Instant.now());
+    scale(leader, "plain", fleet.size() * PLAIN_TASKS_PER_WORKER);
+    scale(leader, "web", fleet.size() - 1);
+    TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
+    var sent = new LongAdder();
+    for (var agent : fleet.agents()) {
+      agent.hooks().onMessage(each -> sent.add(each.hasHeartbeat() ? 0 : each.getSerializedSize()));
+    }
+    scale(leader, "web", fleet.size());
+    TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
+    fleet.agents().forEach(agent -> agent.hooks().onMessage(_ -> {}));
+
+    var process = leader.process().orElseThrow();
+    var before = process.info().totalCpuDuration().orElseThrow();
+    TimeUnit.SECONDS.sleep(idleSeconds);
+    var used = process.info().totalCpuDuration().orElseThrow().minus(before);
+    if (!cluster.leader().equals(leader)) {
+      throw new IOException("the leader changed during the measurement");
+    }
+    var figures = new LinkedHashMap<String, Double>();
+    figures.put("sent for one more replica, KB", sent.sum() / 1e3);
+    figures.put("idle leader, % of a core", used.toMillis() / 10.0 / idleSeconds);
+    figures.put("its anonymous memory, MB", new MemoryUse(process.pid()).anonymousBytes() / 1e6);
+    figures.put("its live heap, MB", Figures.liveHeapBytes(process.pid()) / 1e6);
+    return figures;
+  }
+
+  private static void scale(DevNode manager, String name, int replicas) throws IOException {
+    try (var client = manager.client()) {
+      var service = client.object("/services/" + name);
+      Json.set(service, "Spec.Mode.Replicated.Replicas", replicas);
+      var version = Json.text(service, "Version.Index");
+      var start = System.nanoTime();
+      client.post("/services/" + name + "/update?version=" + version, service.get("Spec"));
+      LocalCluster.await(
+          name + " does not run",
+          LOOK_AGAIN_MS,
+          () -> LocalCluster.running(client, name) == replicas);
+      printSince(start, "%s scaled to %d running tasks".formatted(name, replicas));
+    }
+  }
+
+  private void killLeader() throws Exception {
+    // The full collection may have cost the leader its office.
+    TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
+    fleet.awaitConnected();
+    var leader = cluster.leader();
+    var survivor = cluster.managerBeside(leader);
+    var tasks = fleet.tasks();
+    // Each session begins with the node's own object.
+    var returned = ConcurrentHashMap.<String>newKeySet();
+    fleet.agents().forEach(agent -> agent.hooks().onNode(node -> returned.add(node.getId())));
+    var killedAt = Instant.now();
+    var start = System.nanoTime();
+    leader.signalDaemon("KILL");
+    LocalCluster.await("not all workers return", () -> returned.size() == fleet.size());
+    fleet.awaitConnected();
+    printSince(start, "all workers are back after the leader's death");
+    try (var client = survivor.client()) {
+      // Only then has the new leader begun to judge nodes.
+      LocalCluster.await(
+          "the dead leader is not called down",
+          LOOK_AGAIN_MS,
+          () -> Json.text(client.object("/nodes/" + leader.name()), "Status.State").equals("down"));
+    }
+    printSince(start, "the dead leader is down");
+    TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
+    requireNoWorkerDown(survivor, killedAt);
+    if (tasks.size() != fleet.size() * (PLAIN_TASKS_PER_WORKER + 1)
+        || !tasks.equals(fleet.tasks())) {
+      throw new IOException("tasks were replaced");
+    }
+    Figures.print("workers called down; tasks replaced", "none; none of " + tasks.size());
+  }
+
+  /// Reads all events that the managers still have, which must begin before `since`.
+  private static void requireNoWorkerDown(DevNode manager, Instant since) throws Exception {
+    try (var client = manager.client()) {
+      var body = client.stream("/events?since=1&until=" + Instant.now().getEpochSecond()).body();
+      var events = new Json.Sequence(new InputStreamReader(body, StandardCharsets.UTF_8));
+      var event = events.next();
+      if (event == null || Json.number(event, "time", 0) >= since.getEpochSecond()) {
+        throw new IOException("the managers no longer have all events since " + since);
+      }
+      for (; event != null; event = events.next()) {
+        var attributes = Json.make(event.getAsJsonObject(), "Actor.Attributes");
+        if (new JsonPrimitive("down").equals(attributes.get("state.new"))
+            && Json.text(attributes, "name").startsWith("simulated-")) {
+          throw new IOException("a worker was called down: " + event);
         }
       }
     }
-    if (assigned != replicas) {
-      throw new IOException(assigned + " tasks are assigned, not " + replicas);
-    }
   }
 
-  private static boolean isAssigned(Task task) {
-    var state = task.getStatus().getState();
-    return !task.getNodeId().isEmpty()
-        && task.getDesiredState() == TaskState.TASK_STATE_RUNNING
-        && state.getNumber() >= TaskState.TASK_STATE_ASSIGNED.getNumber()
-        && state.getNumber() <= TaskState.TASK_STATE_RUNNING.getNumber();
-  }
-
-  private static void remove(EngineClient client, SimulatedFleet workers, String name)
-      throws IOException {
-    client.delete("/services/" + name);
-    LocalCluster.await(name + " is not removed", () -> workers.tasks() == 0);
-    LocalCluster.await(
-        name + "'s tasks are not removed",
-        500,
-        () -> client.list(RequestTarget.of("/services").filter("name", name)).isEmpty());
+  private static void printSince(long startNanos, String what) {
+    Figures.print(what, "%.1f s".formatted((System.nanoTime() - startNanos) / 1e9));
   }
 }

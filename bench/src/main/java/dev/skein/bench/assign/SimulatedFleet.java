@@ -1,5 +1,7 @@
 package dev.skein.bench.assign;
 
+import static java.util.stream.Collectors.toSet;
+
 import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
@@ -9,6 +11,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.model.RealTime;
 import dev.skein.state.ratis.ConnectionLimiter;
+import dev.skein.state.seal.BoringSsl;
 import dev.skein.worker.agent.Agent;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -16,15 +19,20 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 
-/// Many simulated workers of one cluster.
+/// Many simulated workers of one cluster, which report their usage as often as real ones.
 @RealTime
-public record SimulatedFleet(List<SimulatedWorker> workers) implements AutoCloseable {
+public final class SimulatedFleet implements AutoCloseable {
+  private static final int REPORT_MS = 2_000;
   private static final int JOINS_AT_ONCE = 8;
   private static final int JOIN_ATTEMPTS_MAX = 30;
   private static final Duration JOIN_PAUSE = ConnectionLimiter.HANDSHAKE.dividedBy(5);
@@ -32,40 +40,62 @@ public record SimulatedFleet(List<SimulatedWorker> workers) implements AutoClose
   // Referenced here, because a garbage-collected logger loses its level.
   private static final Logger AGENT_LOG = Logger.getLogger(Agent.class.getPackageName());
 
+  private final List<SimulatedWorker> workers = new ArrayList<>();
+  private final ScheduledExecutorService reports =
+      Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+  private final Random random = new Random(1);
+
+  private SimulatedFleet() {}
+
   /// Joins `count` workers and waits until all are connected.
   public static SimulatedFleet join(LocalCluster cluster, int count)
       throws IOException, InterruptedException, ExecutionException {
     // A thousand agents would log each change of the leader.
     AGENT_LOG.setLevel(Level.WARNING);
+    BoringSsl.install();
+    var fleet = new SimulatedFleet();
+    fleet.growTo(cluster, count);
+    return fleet;
+  }
 
+  void growTo(LocalCluster cluster, int count)
+      throws IOException, InterruptedException, ExecutionException {
     var leader = cluster.leader();
     JoinToken token;
     try (var client = leader.client()) {
       token = JoinToken.parse(Json.text(client.object("/swarm"), "JoinTokens.Worker"));
     }
-    var workers = new ArrayList<SimulatedWorker>();
     var start = System.nanoTime();
     try (var joining = Executors.newFixedThreadPool(JOINS_AT_ONCE)) {
       var joins = new ArrayList<Future<SimulatedWorker>>();
-      for (var i = 0; i < count; i++) {
+      for (var i = workers.size(); i < count; i++) {
         var number = i;
         joins.add(joining.submit(() -> join(number, cluster, leader, token)));
       }
       for (var join : joins) {
-        workers.add(join.get());
+        var worker = join.get();
+        workers.add(worker);
+        var _ =
+            reports.scheduleWithFixedDelay(
+                () -> worker.report(random),
+                random.nextInt(REPORT_MS),
+                REPORT_MS,
+                TimeUnit.MILLISECONDS);
       }
     }
-    LocalCluster.await(
-        "not all workers are connected",
-        () -> workers.stream().allMatch(SimulatedWorker::isConnected));
+    awaitConnected();
     Figures.print(
         "workers joined and connected",
         "%d in %.1f s".formatted(count, (System.nanoTime() - start) / 1e9));
-    return new SimulatedFleet(workers);
   }
 
-  /// Retries, because the leader may change on a busy machine. All workers also come from one
-  /// address, whose handshakes the [ConnectionLimiter] limits.
+  void awaitConnected() throws IOException {
+    LocalCluster.await(
+        "not all workers are connected", () -> agents().stream().allMatch(Agent::isConnected));
+  }
+
+  /// Retries, because the leader may change on a busy machine, and the [ConnectionLimiter] limits
+  /// the handshakes of strangers.
   private static SimulatedWorker join(
       int number, LocalCluster cluster, DevNode leader, JoinToken token)
       throws IOException, InterruptedException {
@@ -97,13 +127,14 @@ public record SimulatedFleet(List<SimulatedWorker> workers) implements AutoClose
     return workers.size();
   }
 
-  /// Tasks assigned to these workers.
-  int tasks() {
-    return workers.stream().mapToInt(SimulatedWorker::tasks).sum();
+  /// The ids of the tasks assigned to these workers.
+  Set<String> tasks() {
+    return agents().stream().flatMap(agent -> agent.tasks().keySet().stream()).collect(toSet());
   }
 
   @Override
   public void close() {
+    reports.close();
     workers.forEach(SimulatedWorker::close);
   }
 }

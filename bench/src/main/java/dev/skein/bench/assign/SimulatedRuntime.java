@@ -23,16 +23,18 @@ import org.jspecify.annotations.Nullable;
 
 /// A runtime without real tasks: they run at once, until they are stopped.
 final class SimulatedRuntime implements TaskRuntime {
+  private final RuntimeKind kind;
   private final InstantSource clock;
   private final Map<String, RunningTask> tasks = new ConcurrentHashMap<>();
 
-  SimulatedRuntime(InstantSource clock) {
+  SimulatedRuntime(RuntimeKind kind, InstantSource clock) {
+    this.kind = kind;
     this.clock = clock;
   }
 
   @Override
   public RuntimeKind kind() {
-    return RuntimeKind.PROCESS;
+    return kind;
   }
 
   @Override

@@ -3,14 +3,18 @@ package dev.skein.bench.assign;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.Networks;
 import dev.skein.model.RealTime;
+import dev.skein.model.RuntimeKind;
 import dev.skein.node.identity.CertificateEnrolment;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.IssueCertificateRequest;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.worker.NodeDescriber;
 import dev.skein.worker.agent.Agent;
@@ -18,13 +22,18 @@ import dev.skein.worker.agent.AgentConfig;
 import dev.skein.worker.agent.AgentJournal;
 import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.effect.MigrationTracker;
+import io.grpc.Attributes;
+import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 
-/// A worker with a real agent, certificate and connection but simulated tasks.
+/// A worker with a real agent, certificate, address and connection but simulated tasks and
+/// networks.
 @RealTime
 record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoCloseable {
   private static final InstantSource CLOCK = InstantSource.system();
@@ -43,9 +52,16 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
                 .setHostname(hostname)
                 .setAddr(address)
                 .build(),
-            CLOCK);
-    var channels = new ManagerChannels(new NodeTls(identity, CLOCK).channelCredentials());
-    var runtime = new SimulatedRuntime(CLOCK);
+            CLOCK,
+            (target, tls) -> from(address, NettyChannelBuilder.forTarget(target, tls)));
+    var credentials = new NodeTls(identity, CLOCK).channelCredentials();
+    var channels = new ManagerChannels(credentials, channel -> from(address, channel));
+    var processes = new SimulatedRuntime(RuntimeKind.PROCESS, CLOCK);
+    var containers = new SimulatedRuntime(RuntimeKind.CONTAINER, CLOCK);
+    var description =
+        new NodeDescriber("bench", hostname, Map.of(), List.of(), List.of(processes, containers))
+            .describe().toBuilder();
+    description.addCapabilitiesBuilder().setName(Networks.OVERLAY_CAPABILITY).setAvailable(true);
     var agent =
         new Agent(
             new AgentConfig(
@@ -57,24 +73,42 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
                 new Random(number),
                 Thread.ofVirtual().factory()),
             channels::to,
-            Map.of(runtime.kind().id(), runtime),
-            new NoPorts(),
+            Map.of(processes.kind().id(), processes, containers.kind().id(), containers),
+            new NoNetwork(),
             MigrationTracker.NONE,
             services -> {},
             AgentJournal.none(),
-            new NodeDescriber("bench", hostname, Map.of(), List.of(), List.of(runtime)).describe(),
+            description.build(),
             AgentListener.NONE);
     agent.start();
     return new SimulatedWorker(channels, agent);
   }
 
-  boolean isConnected() {
-    return agent.isConnected();
+  private static NettyChannelBuilder from(String address, NettyChannelBuilder channel) {
+    return channel.localSocketPicker(
+        new NettyChannelBuilder.LocalSocketPicker() {
+          @Override
+          public SocketAddress createSocketAddress(SocketAddress remote, Attributes attributes) {
+            return new InetSocketAddress(address, 0);
+          }
+        });
   }
 
-  /// Tasks assigned to this worker.
-  int tasks() {
-    return agent.tasks().size();
+  /// Reports usage. Every figure differs from the last, so that no view stays the same.
+  void report(Random random) {
+    var stats = NodeStats.newBuilder();
+    var node = stats.getNodeBuilder();
+    for (var id : agent.tasks().keySet()) {
+      var task =
+          stats
+              .addTasksBuilder()
+              .setTaskId(id)
+              .setNanoCpus(random.nextInt(20_000_000))
+              .setMemoryBytes(random.nextInt(20_000_000, 60_000_000));
+      node.setNanoCpus(node.getNanoCpus() + task.getNanoCpus())
+          .setMemoryBytes(node.getMemoryBytes() + task.getMemoryBytes());
+    }
+    agent.measured(stats.build());
   }
 
   @Override
@@ -83,11 +117,18 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
     channels.close();
   }
 
-  /// The tasks publish nothing.
-  private static final class NoPorts implements TaskNetwork {
+  /// Confirms everything, and makes nothing.
+  private static final class NoNetwork implements TaskNetwork {
     @Override
     public TaskAddressAndPorts attach(AttachRequest request) {
-      return new TaskAddressAndPorts("127.0.0.1", List.of());
+      return new TaskAddressAndPorts("127.0.0.1", request.ports());
+    }
+
+    @Override
+    public void update(NetworkUpdate part, Runnable applied) {
+      if (!part.getMore()) {
+        applied.run();
+      }
     }
 
     @Override

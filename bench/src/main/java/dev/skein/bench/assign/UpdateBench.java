@@ -40,7 +40,7 @@ public final class UpdateBench {
       var millis = new ArrayList<Double>();
       for (var round = 0; round < rounds; round++) {
         millis.add(update(client, round));
-        if (fleet.tasks() < replicas || LocalCluster.running(client, NAME) != replicas) {
+        if (fleet.tasks().size() < replicas || LocalCluster.running(client, NAME) != replicas) {
           throw new IOException("not all " + replicas + " tasks run after the update");
         }
       }

@@ -6,11 +6,9 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.host.process.MemoryUse;
-import dev.skein.host.process.Programs;
 import dev.skein.host.process.Subprocess;
 import dev.skein.model.RealTime;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -87,9 +85,7 @@ public final class DashboardBench {
       TimeUnit.SECONDS.sleep(1);
       anonymous.add(new MemoryUse(pid).anonymousBytes() / 1e6);
     }
-    var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-    var histogram = Programs.output(List.of(jcmd, "" + pid, "GC.class_histogram")).strip();
-    var heap = Long.parseLong(histogram.substring(histogram.lastIndexOf(' ') + 1));
+    var heap = Figures.liveHeapBytes(pid);
     Figures.print(
         what,
         "anonymous memory: median %.0f MB, max %.0f MB; live heap %.1f MB"

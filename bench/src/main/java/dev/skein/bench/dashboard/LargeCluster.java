@@ -11,16 +11,11 @@ import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeReport;
-import dev.skein.proto.v1.NodeStats;
 import dev.skein.worker.agent.Agent;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Random;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 
 /// Gives a manager simulated workers that report usage and answer the doctor, and stacks on them.
 @RealTime
@@ -29,7 +24,6 @@ final class LargeCluster implements AutoCloseable {
   private static final int SERVICES = 1_000;
   private static final int STACKS = 100;
   private static final int REPLICAS = 10;
-  private static final int REPORT_MS = 2_000;
 
   /// Docker's default. All agents share one process, whose pauses must not count as lost nodes.
   private static final Duration HEARTBEAT = Duration.ofSeconds(5);
@@ -37,8 +31,6 @@ final class LargeCluster implements AutoCloseable {
   final DevNode manager;
   final EngineClient client;
   final SimulatedFleet fleet;
-  private final ScheduledExecutorService reports = Executors.newSingleThreadScheduledExecutor();
-  private final Random random = new Random(1);
 
   LargeCluster(LocalCluster cluster) throws IOException, InterruptedException, ExecutionException {
     manager = cluster.leader();
@@ -58,9 +50,6 @@ final class LargeCluster implements AutoCloseable {
     }
     for (var agent : fleet.agents()) {
       agent.hooks().onMessage(message -> answerDoctor(agent, message, findings));
-      var _ =
-          reports.scheduleAtFixedRate(
-              () -> report(agent), random.nextInt(REPORT_MS), REPORT_MS, TimeUnit.MILLISECONDS);
     }
     awaitRunning();
   }
@@ -101,26 +90,8 @@ final class LargeCluster implements AutoCloseable {
     }
   }
 
-  /// Every figure differs from the last, so that no view stays the same.
-  private void report(Agent agent) {
-    var stats = NodeStats.newBuilder();
-    var node = stats.getNodeBuilder();
-    for (var id : agent.tasks().keySet()) {
-      var task =
-          stats
-              .addTasksBuilder()
-              .setTaskId(id)
-              .setNanoCpus(random.nextInt(20_000_000))
-              .setMemoryBytes(random.nextInt(20_000_000, 60_000_000));
-      node.setNanoCpus(node.getNanoCpus() + task.getNanoCpus())
-          .setMemoryBytes(node.getMemoryBytes() + task.getMemoryBytes());
-    }
-    agent.measured(stats.build());
-  }
-
   @Override
   public void close() throws IOException {
-    reports.close();
     fleet.close();
     client.close();
   }

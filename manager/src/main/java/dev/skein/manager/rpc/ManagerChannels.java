@@ -6,6 +6,7 @@ import io.grpc.netty.NettyChannelBuilder;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
 
 /// Connections to managers, one per address, opened on first use. Thread-safe.
 public final class ManagerChannels implements AutoCloseable {
@@ -20,11 +21,19 @@ public final class ManagerChannels implements AutoCloseable {
   private static final int KEEP_ALIVE_TIMEOUT_SECONDS = 3;
 
   private final ChannelCredentials credentials;
+  private final UnaryOperator<NettyChannelBuilder> settings;
   private final Map<String, ManagedChannel> channels = new HashMap<>();
   private boolean closed;
 
   public ManagerChannels(ChannelCredentials credentials) {
+    this(credentials, UnaryOperator.identity());
+  }
+
+  /// @param settings adds to each channel's settings
+  public ManagerChannels(
+      ChannelCredentials credentials, UnaryOperator<NettyChannelBuilder> settings) {
     this.credentials = credentials;
+    this.settings = settings;
   }
 
   /// The channel to the manager at `address` (`host:port`).
@@ -35,7 +44,8 @@ public final class ManagerChannels implements AutoCloseable {
     return channels.computeIfAbsent(
         address,
         target ->
-            NettyChannelBuilder.forTarget(target, credentials)
+            settings
+                .apply(NettyChannelBuilder.forTarget(target, credentials))
                 .flowControlWindow(WINDOW_BYTES)
                 .maxInboundMessageSize(MESSAGE_BYTES_MAX)
                 .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)

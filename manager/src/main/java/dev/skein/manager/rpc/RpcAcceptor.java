@@ -19,12 +19,16 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.Future;
 import java.net.InetSocketAddress;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 
 /// Puts a [ConnectionGuard] on each connection to the RPC port, which uses the plain Netty, and
 /// hands those that are meant for Raft to a [RaftRelay].
 ///
 /// A separate thread accepts connections, so that refused ones don't slow down the others.
+/// Handshakes begin one at a time: the network threads also carry the nodes' heartbeats and perhaps
+/// Raft's, which must not wait while a thousand nodes connect to a new leader.
 public final class RpcAcceptor implements AutoCloseable {
 
   private static final long CLOSE_MS = 1_000;
@@ -36,6 +40,8 @@ public final class RpcAcceptor implements AutoCloseable {
   private final InetSocketAddress raft;
   private final EventLoopGroup accepting = group("rpc-accept", 1);
   private final EventLoopGroup serving = group("rpc", 0);
+  private final ExecutorService turns =
+      Executors.newSingleThreadExecutor(Thread.ofVirtual().name("rpc-handshakes").factory());
 
   /// @param raft where this manager's Raft port listens
   public RpcAcceptor(ConnectionLimiter limiter, InetSocketAddress raft) {
@@ -66,6 +72,7 @@ public final class RpcAcceptor implements AutoCloseable {
   /// Stops the threads. The server must be stopped first.
   @Override
   public void close() {
+    turns.shutdownNow();
     var _ = accepting.shutdownGracefully(0, CLOSE_MS, MILLISECONDS);
     var _ = serving.shutdownGracefully(0, CLOSE_MS, MILLISECONDS);
   }
@@ -111,7 +118,27 @@ public final class RpcAcceptor implements AutoCloseable {
     protected Future<Channel> lookup(ChannelHandlerContext context, @Nullable String name) {
       return RaftDialer.SERVER_NAME.equals(name)
           ? RaftRelay.open(context.channel(), raft)
-          : context.executor().newSucceededFuture(context.channel());
+          : turn(context.channel());
+    }
+
+    /// Completing the future computes the server's part of the handshake, on the channel's thread.
+    private Future<Channel> turn(Channel channel) {
+      var loop = channel.eventLoop();
+      var turn = loop.<Channel>newPromise();
+      channel.config().setAutoRead(false);
+      Runnable begin =
+          () -> {
+            if (channel.isActive()) {
+              // Otherwise a long queue would let each handshake begin, and none end.
+              guard.registered(loop);
+              channel.config().setAutoRead(true);
+              turn.setSuccess(channel);
+            } else {
+              turn.cancel(false);
+            }
+          };
+      turns.execute(() -> loop.submit(begin).awaitUninterruptibly());
+      return turn;
     }
 
     /// By the time the first bytes arrive, the server has added its own handlers.

@@ -197,8 +197,7 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
   /// orders, and a daemon that has just started can't tell them from new ones.
   private void admit(AgentStream stream, @Nullable Throwable unconfirmed) {
     if (unconfirmed == null) {
-      // Each handled message requests one more, so at most this many are in flight.
-      stream.request(DispatchLoop.INBOUND_MAX);
+      stream.request(1);
     } else {
       stream.fail(notLeading(), trailers());
     }

@@ -8,12 +8,14 @@ import dev.skein.proto.v1.GetRootCertificateResponse;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.state.seal.UnlockKey;
 import io.grpc.Channel;
-import io.grpc.Grpc;
+import io.grpc.ChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
 import io.grpc.Status;
 import java.security.KeyPair;
 import java.time.InstantSource;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /// Obtains a node's certificates: the first with a join token, each further one with the present
@@ -33,6 +35,7 @@ public final class CertificateEnrolment {
   /// @param manager `host:port`
   /// @param keys the node's; a retry with the same keys does not create a second node
   /// @param request the request without token and CSR, which are set here
+  /// @param connect makes the channel of each connection
   /// @throws io.grpc.StatusRuntimeException if the manager is unreachable or refuses
   /// @throws IllegalArgumentException if the manager and the token belong to different clusters
   public static NodeIdentity join(
@@ -40,8 +43,10 @@ public final class CertificateEnrolment {
       JoinToken token,
       KeyPair keys,
       IssueCertificateRequest request,
-      InstantSource clock) {
-    var root = rootOf(manager);
+      InstantSource clock,
+      BiFunction<String, ChannelCredentials, ManagedChannelBuilder<?>> connect) {
+    var root =
+        rootOf(connect.apply(manager, TlsSettings.client(null, JoinTrust.anyServer())).build());
     if (!token.isFor(root.getCertificate())) {
       throw new IllegalArgumentException(
           "remote CA does not match fingerprint: the manager at "
@@ -50,7 +55,7 @@ public final class CertificateEnrolment {
     }
     var trusting = TlsSettings.client(null, JoinTrust.managersOf(root, clock.instant()));
     return over(
-        Grpc.newChannelBuilder(manager, trusting).build(),
+        connect.apply(manager, trusting).build(),
         channel -> issue(channel, keys, request.toBuilder().setToken(token.toString()).build()));
   }
 
@@ -88,10 +93,9 @@ public final class CertificateEnrolment {
         .withUnlockKey(UnlockKey.of(answer.getUnlockKey()));
   }
 
-  private static GetRootCertificateResponse rootOf(String manager) {
-    var trustingNobody = TlsSettings.client(null, JoinTrust.anyServer());
+  private static GetRootCertificateResponse rootOf(ManagedChannel trustingNobody) {
     return over(
-        Grpc.newChannelBuilder(manager, trustingNobody).build(),
+        trustingNobody,
         channel ->
             CertificateAuthorityGrpc.newBlockingStub(channel)
                 .withDeadlineAfter(CALL_SECONDS, TimeUnit.SECONDS)

@@ -19,6 +19,7 @@ import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
+import io.grpc.Grpc;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -172,7 +173,8 @@ public record SwarmJoiner(
     @Nullable ApiException last = null;
     for (var remote : remotes) {
       try {
-        return CertificateEnrolment.join(remote, token, keys, asked, SystemClock.WALL);
+        return CertificateEnrolment.join(
+            remote, token, keys, asked, SystemClock.WALL, Grpc::newChannelBuilder);
       } catch (IllegalArgumentException e) {
         last = new ApiException(400, String.valueOf(e.getMessage()));
       } catch (StatusRuntimeException e) {

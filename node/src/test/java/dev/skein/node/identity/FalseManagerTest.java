@@ -108,7 +108,8 @@ final class FalseManagerTest {
                     token,
                     CertificateRequest.newKeyPair(),
                     IssueCertificateRequest.getDefaultInstance(),
-                    () -> NOW))
+                    () -> NOW,
+                    Grpc::newChannelBuilder))
         .hasMessageContaining("UNAVAILABLE");
     assertThat(heard).containsExactly("root certificate?");
   }

@@ -286,7 +286,8 @@ class NodeTlsTest {
                     token,
                     CertificateRequest.newKeyPair(),
                     IssueCertificateRequest.getDefaultInstance(),
-                    this::now))
+                    this::now,
+                    Grpc::newChannelBuilder))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("remote CA does not match fingerprint");
   }

@@ -6,6 +6,7 @@ import dev.skein.manager.rpc.RpcAcceptor;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.state.ratis.ConnectionLimiter;
 import io.grpc.Grpc;
+import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
@@ -16,6 +17,7 @@ import java.net.SocketException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -78,6 +80,23 @@ final class RpcAcceptorTest {
       assertThat(Echo.call(member)).startsWith("w1");
     } finally {
       member.shutdownNow();
+    }
+  }
+
+  @Test
+  void membersThatConnectAtOnceEachGetTheirTurn() {
+    var credentials = new NodeTls(authority.worker("w1"), () -> NOW).channelCredentials();
+    var members =
+        Stream.generate(
+                () -> Grpc.newChannelBuilder("127.0.0.1:" + server.getPort(), credentials).build())
+            .limit(20)
+            .toList();
+    try {
+      members.forEach(member -> member.getState(true));
+
+      assertThat(members).allMatch(member -> Echo.callPatiently(member).startsWith("w1"));
+    } finally {
+      members.forEach(ManagedChannel::shutdownNow);
     }
   }
 

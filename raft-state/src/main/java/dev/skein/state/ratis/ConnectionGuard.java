@@ -41,8 +41,9 @@ public final class ConnectionGuard {
     return place == null ? null : new ConnectionGuard(limiter, place, disconnect);
   }
 
-  /// Starts the timeout of the handshake.
+  /// Starts the timeout of the handshake, or starts it anew after the connection has had to wait.
   public void registered(ScheduledExecutorService loop) {
+    cancelTimeout();
     disconnectAfter(ConnectionLimiter.HANDSHAKE, loop);
   }
 

@@ -25,18 +25,20 @@ public final class BoringSsl {
     return PROVIDER.orElseGet(() -> Security.getProvider(name));
   }
 
-  /// Makes BoringSSL this process's first choice for AES-GCM and SHA-256. Java's TLS then keeps its
-  /// own handshake, but encrypts records natively. Does nothing without a library.
+  /// Makes BoringSSL this process's first choice for AES-GCM, SHA-256 and ECDSA. Java's TLS then
+  /// keeps its own handshake, but signs it and encrypts records natively. Does nothing without a
+  /// library.
   public static void install() {
     PROVIDER.ifPresent(conscrypt -> Security.insertProviderAt(new BulkAlgorithms(conscrypt), 1));
   }
 
-  /// The algorithms that process large amounts of data.
+  /// The algorithms that process large amounts of data, and the costly part of a handshake.
   private static final class BulkAlgorithms extends Provider {
     BulkAlgorithms(Provider conscrypt) {
-      super("BoringSSL", "1", "Conscrypt's AES-GCM and SHA-256");
+      super("BoringSSL", "1", "Conscrypt's AES-GCM, SHA-256 and ECDSA");
       offer(conscrypt.getService("Cipher", "AES/GCM/NoPadding"));
       offer(conscrypt.getService("MessageDigest", "SHA-256"));
+      offer(conscrypt.getService("Signature", "SHA256withECDSA"));
     }
 
     private void offer(Service service) {

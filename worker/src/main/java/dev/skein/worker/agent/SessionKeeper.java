@@ -50,6 +50,10 @@ final class SessionKeeper {
   /// The time between heartbeats; null until a manager has accepted the session.
   private volatile @Nullable Duration period;
 
+  /// Added to each wait for a manager, as the last leader has asked. Giving up a leader that is
+  /// only busy would cost it a complete set of tables.
+  private volatile Duration slack = Duration.ZERO;
+
   private volatile boolean closed;
 
   /// @param remembered the managers that an earlier agent knew; those of `config` come after them
@@ -126,6 +130,9 @@ final class SessionKeeper {
     private @Nullable ManagerSession own;
 
     private void message(DispatcherMessage message) {
+      if (message.hasHeartbeat()) {
+        slack = Duration.ofMillis(message.getHeartbeat().getSlackMillis());
+      }
       agent.execute(
           () -> {
             var open = own;
@@ -162,7 +169,7 @@ final class SessionKeeper {
       finder.failed();
     }
     listener.ended(status);
-    connectAt = config.clock().instant().plus(finder.pause());
+    connectAt = config.clock().instant().plus(finder.pause(slack));
   }
 
   private void beat() {
@@ -174,8 +181,8 @@ final class SessionKeeper {
       if (open != null) {
         var patience =
             told == null
-                ? AgentConfig.ACCEPT_TIMEOUT
-                : told.multipliedBy(AgentConfig.SILENT_PERIODS);
+                ? slack.plus(AgentConfig.ACCEPT_TIMEOUT)
+                : slack.plus(told.multipliedBy(AgentConfig.SILENT_PERIODS));
         // If this process was itself stopped or starved, unread messages may be waiting.
         if (!late && open.silentNanos() > patience.toNanos()) {
           open.abort("nothing was heard from the manager for " + patience);

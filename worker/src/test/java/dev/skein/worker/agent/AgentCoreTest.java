@@ -278,6 +278,30 @@ final class AgentCoreTest {
     assertThat(reported("t1")).doesNotContain(TASK_STATE_SHUTDOWN);
   }
 
+  @Test
+  void aPartialServiceChangesOnlyTheEndpointsThatItNames() {
+    accepted("one");
+    mesh(true, false, endpoint("s1", "t1"), endpoint("s1", "t2"), endpoint("s1", "t3"));
+    var head =
+        MeshService.newBuilder()
+            .setServiceId("s1")
+            .setPartial(true)
+            .addRemovedEndpoints("t1")
+            .addRemovedEndpoints("unknown");
+
+    mesh(false, true, head.clone().mergeFrom(endpoint("s1", "t4")).build());
+    var draining = MeshEndpoint.newBuilder().setTaskId("t3").setDraining(true);
+    mesh(false, false, head.addEndpoints(draining).build());
+
+    assertThat(endpoints()).containsExactly("t2", "t3", "t4");
+    on(new AgentEvent.EndpointDrained("t3"));
+    assertThat(effects.getLast())
+        .isInstanceOfSatisfying(
+            AgentEffect.Send.class,
+            send ->
+                assertThat(send.message().getMeshDrained().getTaskIdsList()).containsExactly("t3"));
+  }
+
   private void mesh(boolean complete, boolean more, MeshService... services) {
     manager(
         DispatcherMessage.newBuilder()

@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -16,8 +17,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -31,11 +34,12 @@ import org.slf4j.LoggerFactory;
 /// listeners.
 ///
 /// The queue is bounded by its contents: [#INBOUND_MAX] messages per session, the core's pending
-/// proposals, and one notice of new commits.
+/// proposals, and one notice of new commits. A new session costs a complete set of tables, so only
+/// one opens in each round, and the heartbeats of the others never wait behind a thousand hellos.
 public final class DispatchLoop {
 
   /// Maximum queued messages per session; further ones wait in the connection.
-  public static final int INBOUND_MAX = 16;
+  private static final int INBOUND_MAX = 16;
 
   /// Codes of ended sessions that are logged for operators.
   private static final Set<Status.Code> TOLD =
@@ -55,6 +59,7 @@ public final class DispatchLoop {
   private final LinkedBlockingQueue<Runnable> queue = new LinkedBlockingQueue<>();
   private final AtomicBoolean commitsNoted = new AtomicBoolean();
   private final Map<Long, AgentStream> streams = new ConcurrentHashMap<>();
+  private final SequencedMap<AgentStream, AgentHello> hellos = new LinkedHashMap<>();
   private final WarningThrottle throttle = new WarningThrottle();
   private final Thread thread;
   private volatile boolean closing;
@@ -115,21 +120,7 @@ public final class DispatchLoop {
   // ---- From the sessions; on any thread
 
   public void opened(AgentStream stream, AgentMessage hello) {
-    execute(
-        () -> {
-          if (closing) {
-            stream.fail(Status.UNAVAILABLE.withDescription("not leading"), new Metadata());
-            return;
-          }
-          streams.put(stream.key, stream);
-          perform(
-              core.opened(
-                  stream.key, stream.nodeId, stream.source, hello.getHello(), clock.instant()));
-          stream.request(1);
-          if (streams.containsKey(stream.key)) {
-            listener.sessionOpened(stream.nodeId);
-          }
-        });
+    execute(() -> hellos.put(stream, hello.getHello()));
   }
 
   public void received(AgentStream stream, AgentMessage message) {
@@ -147,7 +138,12 @@ public final class DispatchLoop {
   public void closed(AgentStream stream, boolean inOrder) {
     execute(
         () -> {
+          var hello = hellos.remove(stream);
           if (inOrder) {
+            if (hello != null) {
+              // It may tell of a shutdown.
+              open(stream, hello);
+            }
             stream.complete();
           } else {
             stream.abandon();
@@ -160,6 +156,20 @@ public final class DispatchLoop {
   }
 
   // ---- The loop
+
+  private void open(AgentStream stream, AgentHello hello) {
+    if (closing) {
+      stream.fail(Status.UNAVAILABLE.withDescription("not leading"), new Metadata());
+      return;
+    }
+    streams.put(stream.key, stream);
+    perform(core.opened(stream.key, stream.nodeId, stream.source, hello, clock.instant()));
+    // Each handled message requests one more, so at most this many are in flight.
+    stream.request(INBOUND_MAX);
+    if (streams.containsKey(stream.key)) {
+      listener.sessionOpened(stream.nodeId);
+    }
+  }
 
   private void noteCommits() {
     if (commitsNoted.compareAndSet(false, true)) {
@@ -183,14 +193,19 @@ public final class DispatchLoop {
     try {
       while (!closing) {
         var job = queue.poll(idleNanos(), TimeUnit.NANOSECONDS);
+        // Nodes are judged as of this moment, after all that has come by then. The heartbeats that
+        // come during a long batch would otherwise count as missed.
+        var now = clock.instant();
         if (job != null) {
           batch.add(job);
-          // Drain everything: received heartbeats must count before their nodes are judged.
-          queue.drainTo(batch);
-          batch.forEach(Runnable::run);
-          batch.clear();
         }
-        var now = clock.instant();
+        queue.drainTo(batch);
+        batch.forEach(Runnable::run);
+        batch.clear();
+        var next = hellos.pollFirstEntry();
+        if (next != null) {
+          open(next.getKey(), next.getValue());
+        }
         if (isDue(core.wakeAt(), now)) {
           perform(core.tick(now));
         }
@@ -208,6 +223,7 @@ public final class DispatchLoop {
       for (var job = queue.poll(); job != null; job = queue.poll()) {
         job.run();
       }
+      hellos.forEach(this::open);
     }
   }
 
@@ -216,14 +232,13 @@ public final class DispatchLoop {
   }
 
   private long idleNanos() {
-    var at = Times.earlier(core.wakeAt(), listener.wakeAt());
-    if (at == null) {
-      return TimeUnit.SECONDS.toNanos(1);
+    if (!hellos.isEmpty()) {
+      return 0;
     }
-    var wait = Duration.between(clock.instant(), at);
-    return wait.compareTo(Duration.ofSeconds(1)) > 0
-        ? TimeUnit.SECONDS.toNanos(1)
-        : Math.max(0, wait.toNanos());
+    var at = Times.earlier(core.wakeAt(), listener.wakeAt());
+    return at == null
+        ? Long.MAX_VALUE
+        : TimeUnit.NANOSECONDS.convert(Duration.between(clock.instant(), at));
   }
 
   private void perform(List<DispatchEffect> effects) {

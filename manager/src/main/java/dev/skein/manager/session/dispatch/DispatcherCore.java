@@ -191,9 +191,10 @@ public final class DispatcherCore {
 
   private void handle(NodeSession from, AgentMessage message, Instant now) throws StatusException {
     switch (message.getMessageCase()) {
-      case HEARTBEAT ->
-          sessions.send(
-              from, DispatcherMessage.newBuilder().setHeartbeat(Heartbeat.getDefaultInstance()));
+      case HEARTBEAT -> {
+        var answer = Heartbeat.newBuilder().setSlackMillis((int) timing.slack().toMillis());
+        sessions.send(from, DispatcherMessage.newBuilder().setHeartbeat(answer));
+      }
       case TASK_STATUSES -> reports.report(from, message.getTaskStatuses(), now);
       // No limit: the list may name every task of the cluster.
       case MESH_DRAINED -> drains.letGo(from.nodeId, message.getMeshDrained().getTaskIdsList());
@@ -335,6 +336,7 @@ public final class DispatcherCore {
         Times.earlier(
             Times.earlier(heartbeats.wakeAt(), drains.wakeAt()),
             Times.earlier(mesh.wakeAt(), reports.wakeAt()));
+    first = Times.earlier(first, networks.wakeAt());
     for (var feed : feeds) {
       first = Times.earlier(first, feed.wakeAt());
     }
@@ -485,9 +487,10 @@ public final class DispatcherCore {
   private List<DispatchEffect> finish(Instant now) {
     // Mesh first: the table must drop a task before its node is told to stop it.
     var update = mesh.changed(sessions.all().size(), now);
-    for (var session : sessions.all()) {
-      sessions.sendMesh(session, update);
+    if (update != null) {
+      sessions.all().forEach(each -> sessions.sendMesh(each, update.forLevel(each.featureLevel)));
     }
+    networks.flushJoins(now);
     // A node must know that a migration has switched before it loses or gets the task.
     feeds.forEach(feed -> feed.flush(now));
     sessions.assignChanges(state);

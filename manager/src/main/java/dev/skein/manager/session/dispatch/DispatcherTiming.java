@@ -2,6 +2,8 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.model.Defaults;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 
 /// How long a node may be silent before it counts as down. All times derive from the heartbeat
 /// period.
@@ -14,7 +16,9 @@ import java.time.Duration;
 ///   to return. A daemon that has announced its restart gets the cluster's restart timeout, unless
 ///   its host falls silent for this long.
 /// - A new leader has heard from no node. It counts from its takeover and adds time per node,
-///   because a thousand handshakes take seconds.
+///   because a thousand handshakes take seconds. While sessions still open, it calls no node down:
+///   the silent ones may be waiting for their turn. That time is per node too, so a small cluster
+///   hardly waits.
 /// - After a standstill, the managers have just started or had no quorum for long. The nodes'
 ///   daemons are probably starting too, or look for a leader only now and then. They get longer:
 ///   moving a late node's tasks is worse than detecting a dead node late.
@@ -27,6 +31,9 @@ import java.time.Duration;
 /// @param takeover time that a new leader gives nodes to connect
 /// @param standstill the same for the first leader after a standstill
 /// @param late maximum delay of the leader at which it still judges a deadline
+/// @param lull time without a new session after which a new leader takes its nodes to be back
+/// @param slack extra time that agents wait for a leader; short enough to reach its successor
+///   within `takeover`
 public record DispatcherTiming(
     Duration period,
     Duration silent,
@@ -35,12 +42,15 @@ public record DispatcherTiming(
     Duration unknown,
     Duration takeover,
     Duration standstill,
-    Duration late) {
+    Duration late,
+    Duration lull,
+    Duration slack) {
 
   private static final int BROKEN_PERIODS = 2;
   private static final int CLOSED_PERIODS = 5;
   private static final int STANDSTILL_PERIODS = 15;
   private static final Duration TAKEOVER_PER_NODE = Duration.ofMillis(5);
+  private static final Duration LULL_MAX = Duration.ofSeconds(10);
 
   /// The timing for a heartbeat period and a number of nodes.
   public static DispatcherTiming of(Duration period, int nodes) {
@@ -53,6 +63,8 @@ public record DispatcherTiming(
         period,
         period.multipliedBy(Defaults.HEARTBEATS_MISSED).plus(handshakes),
         period.multipliedBy(STANDSTILL_PERIODS).plus(handshakes),
-        period.dividedBy(2));
+        period.dividedBy(2),
+        Collections.min(List.of(handshakes.multipliedBy(2), LULL_MAX)),
+        handshakes.dividedBy(2));
   }
 }

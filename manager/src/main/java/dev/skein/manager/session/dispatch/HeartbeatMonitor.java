@@ -44,6 +44,9 @@ final class HeartbeatMonitor {
   /// Sessions that a node may open at once; after that, one per heartbeat period.
   static final int SESSIONS_AT_ONCE = 10;
 
+  /// Lulls after the time of a takeover until nodes are judged although sessions still open.
+  static final int LULLS_MAX = 12;
+
   /// Conflicts in a row that concurrent writers may cause; more are logged.
   private static final int CONFLICTS_USUAL = 5;
 
@@ -53,6 +56,9 @@ final class HeartbeatMonitor {
   private final NodeWriteBatcher writes = new NodeWriteBatcher();
   private final BiConsumer<String, String> warn;
   private final Consumer<String> probe;
+  private final Instant takeoverEndsBy;
+  // No node is down before this time, because nodes are returning to this leader.
+  private Instant returningUntil = Instant.MIN;
   private DispatcherTiming timing;
   private int featureLevel;
   private TunnelPhase tunnelPhase;
@@ -95,6 +101,7 @@ final class HeartbeatMonitor {
     this.featureLevel = FeatureLevels.level(state.cluster());
     this.tunnelPhase = ClusterTunnel.phase(state);
     var usual = standstill ? timing.standstill() : timing.takeover();
+    takeoverEndsBy = now.plus(usual).plus(timing.lull().multipliedBy(LULLS_MAX));
     for (var node : state.nodes().values()) {
       var rejoin = timeToRejoin(state.cluster(), node);
       expect(node, rejoin.compareTo(usual) > 0 ? rejoin : usual, now);
@@ -164,6 +171,7 @@ final class HeartbeatMonitor {
 
   void opened(String nodeId, String addr, String source, Instant now) {
     var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
+    returningUntil = Collections.min(List.of(now.plus(timing.lull()), takeoverEndsBy));
     entry.addr = addr;
     entry.seenAddr = NumericAddress.parse(source).equals(NumericAddress.parse(addr)) ? "" : source;
     entry.unknownAt = null;
@@ -347,6 +355,10 @@ final class HeartbeatMonitor {
     }
     var deadline = entry.deadline;
     if (deadline == null || now.isBefore(deadline)) {
+      return;
+    }
+    if (now.isBefore(returningUntil)) {
+      entry.deadline = returningUntil;
       return;
     }
     down.add(id);

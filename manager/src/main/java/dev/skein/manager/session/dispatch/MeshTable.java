@@ -39,6 +39,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -55,7 +56,7 @@ final class MeshTable {
 
   /// Pause after a broadcast, in nanoseconds per endpoint and session: 3 microseconds for three
   /// replicas on five nodes. Without it, a service of 10,000 replicas that starts on 1,000 nodes
-  /// would be sent whole at every commit.
+  /// would make every node rebuild its mesh at every commit.
   static final long PACE_NANOS = 200;
 
   /// Serialized bytes after which endpoints go into the next message: half a node's message limit.
@@ -63,10 +64,21 @@ final class MeshTable {
 
   private final TreeMap<String, MeshService> services = new TreeMap<>();
   private final Set<String> dirty = new TreeSet<>();
-  private final Set<String> unsent = new TreeSet<>();
+  // The services that have changed since the last broadcast, with the tasks whose endpoints have.
+  private final Map<String, Set<String>> unsent = new TreeMap<>();
   private Instant quietUntil = Instant.EPOCH;
   // Shared by all sessions that open before the table changes.
   private @Nullable List<MeshUpdate> complete;
+
+  /// The changed services, in parts.
+  ///
+  /// @param whole with all their endpoints
+  /// @param partial with only the changed endpoints, where those are fewer
+  record Broadcast(List<MeshUpdate> whole, List<MeshUpdate> partial) {
+    List<MeshUpdate> forLevel(int level) {
+      return level >= Feature.FEATURE_PROJECTS_VALUE ? partial : whole;
+    }
+  }
 
   MeshTable(ClusterState state) {
     reset(state);
@@ -142,11 +154,28 @@ final class MeshTable {
       }
       var before = next == null ? services.remove(id) : services.put(id, next);
       if (next == null ? before != null : !next.equals(before)) {
-        unsent.add(id);
+        var changed = unsent.computeIfAbsent(id, _ -> new TreeSet<>());
+        var former = endpoints(before);
+        endpoints(next)
+            .forEach(
+                (task, endpoint) -> {
+                  if (!endpoint.equals(former.remove(task))) {
+                    changed.add(task);
+                  }
+                });
+        changed.addAll(former.keySet());
         complete = null;
       }
     }
     dirty.clear();
+  }
+
+  private static Map<String, MeshEndpoint> endpoints(@Nullable MeshService service) {
+    var byTask = new HashMap<String, MeshEndpoint>();
+    if (service != null) {
+      service.getEndpointsList().forEach(each -> byTask.put(each.getTaskId(), each));
+    }
+    return byTask;
   }
 
   /// The API's route, whose endpoints are the managers. Tokens pass the nodes only inside TLS.
@@ -340,25 +369,44 @@ final class MeshTable {
     return parts;
   }
 
-  /// The changes since the last broadcast; empty when none are to be sent now.
-  List<MeshUpdate> changed(int sessions, Instant now) {
+  /// The changes since the last broadcast; null when none are to be sent now.
+  @Nullable Broadcast changed(int sessions, Instant now) {
     if (unsent.isEmpty() || now.isBefore(quietUntil)) {
-      return List.of();
+      return null;
     }
     var update = MeshUpdate.newBuilder();
+    var partial = new ArrayList<MeshService>();
     var endpoints = 0L;
-    for (var id : unsent) {
+    for (var id : unsent.keySet()) {
       var service = services.get(id);
       if (service == null) {
         update.addRemoved(id);
       } else {
         update.addServices(service);
+        partial.add(partial(service, Objects.requireNonNull(unsent.get(id))));
         endpoints += service.getEndpointsCount() + service.getRoutesCount();
       }
     }
     unsent.clear();
     quietUntil = now.plus(Duration.ofNanos(endpoints * sessions * PACE_NANOS));
-    return parts(update.build());
+    return new Broadcast(
+        parts(update.build()), parts(update.clearServices().addAllServices(partial).build()));
+  }
+
+  /// Has every task that has changed at any time since the last broadcast, so it is also right for
+  /// a session that has opened meanwhile.
+  private static MeshService partial(MeshService service, Set<String> changed) {
+    if (changed.size() >= service.getEndpointsCount()) {
+      return service;
+    }
+    var partial = service.toBuilder().setPartial(true).clearEndpoints();
+    var removed = new TreeSet<>(changed);
+    for (var endpoint : service.getEndpointsList()) {
+      if (removed.remove(endpoint.getTaskId())) {
+        partial.addEndpoints(endpoint);
+      }
+    }
+    return partial.addAllRemovedEndpoints(removed).build();
   }
 
   /// When the next broadcast is due, or null.

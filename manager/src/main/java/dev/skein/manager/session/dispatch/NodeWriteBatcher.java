@@ -19,7 +19,8 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/// Batches node objects into change sets for the log.
+/// Batches node objects into change sets for the log. Nodes that change while sets are under way
+/// share the next ones.
 ///
 /// One invalid node gets its whole set rejected. The set's nodes are retried in sets half as large
 /// until the invalid node stands alone and delays no other. Not thread-safe.
@@ -45,7 +46,6 @@ final class NodeWriteBatcher {
 
   /// The outcome of a node's earlier writes.
   private static final class Write {
-    private boolean proposed;
     private long committedAt;
     private int setMax = NODES_PER_SET;
     private int rejections;
@@ -83,7 +83,7 @@ final class NodeWriteBatcher {
     }
     unavailableUntil = null;
     wakeAt = null;
-    if (dirty.isEmpty()) {
+    if (dirty.isEmpty() || !underWay.isEmpty()) {
       return Map.of();
     }
     var sets = new LinkedHashMap<Long, ChangeSet>();
@@ -92,7 +92,7 @@ final class NodeWriteBatcher {
     var setMax = NODES_PER_SET;
     for (var id : List.copyOf(dirty)) {
       var write = writes.computeIfAbsent(id, ignored -> new Write());
-      if (write.proposed || write.committedAt > state.index()) {
+      if (write.committedAt > state.index()) {
         // The node is compared again once its pending write is visible here.
         continue;
       }
@@ -113,7 +113,6 @@ final class NodeWriteBatcher {
         bytes = 0;
         setMax = write.setMax;
       }
-      write.proposed = true;
       nodes.add(node);
       bytes += size;
     }
@@ -145,7 +144,6 @@ final class NodeWriteBatcher {
       if (write == null) {
         continue;
       }
-      write.proposed = false;
       dirty.add(id);
       switch (outcome) {
         case ProposalOutcome.Committed(var index) -> {

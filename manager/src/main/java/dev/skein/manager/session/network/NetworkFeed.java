@@ -19,6 +19,8 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -36,6 +38,10 @@ import org.jspecify.annotations.Nullable;
 /// The content follows from the replicated state, so a new leader's equals the old one's. Not
 /// thread-safe: owned by the dispatcher's core.
 public final class NetworkFeed {
+  /// Pause after new peers were told, for each subscriber. The nodes that join meanwhile share the
+  /// next message; otherwise a thousand joins would cost half a million messages.
+  private static final Duration JOIN_PACE = Duration.ofMillis(1);
+
   private final BiConsumer<String, NetworkUpdate> send;
   private final Map<String, NetworkRoster> rosters = new TreeMap<>();
   private final Map<String, Subscriber> subscribers = new TreeMap<>();
@@ -48,6 +54,8 @@ public final class NetworkFeed {
   // The networks of the machines that migrate, each with the source and with the target.
   private Set<MemberKey> migrating = Set.of();
   private Map<String, NetworkPeer> peers = Map.of();
+  private boolean hasJoins;
+  private Instant quietUntil = Instant.EPOCH;
   private ClusterState state;
 
   private static final class Subscriber {
@@ -143,7 +151,12 @@ public final class NetworkFeed {
         }
       } else if (change.is(Kinds.NODE)) {
         refreshNode(change.id());
-        hasPeers |= changesPeers(commit.before().node(change.id()), state.node(change.id()));
+        var before = commit.before().node(change.id());
+        if (changesPeers(before, state.node(change.id()))) {
+          var isNew = NetworkMembers.peer(before) == null;
+          hasJoins |= isNew;
+          hasPeers |= !isNew;
+        }
       } else if (change.object() instanceof VolumeJob job && job.getSourceLost()) {
         refreshNode(job.getSourceNodeId());
       } else {
@@ -151,7 +164,8 @@ public final class NetworkFeed {
       }
     }
     refreshMigrations();
-    if (hasPeers) {
+    // An endpoint must not come before its node.
+    if (hasPeers || (hasJoins && !changed.isEmpty())) {
       refreshPeers();
     }
     if (hasSettings && !ingress(commit.before()).equals(ingress(state))) {
@@ -159,6 +173,20 @@ public final class NetworkFeed {
       subscribers.keySet().forEach(nodeId -> update(nodeId).room(0).setIngress(ingress));
     }
     flush();
+  }
+
+  /// Tells the nodes of new peers, if that is due.
+  public void flushJoins(Instant now) {
+    if (hasJoins && !now.isBefore(quietUntil)) {
+      quietUntil = now.plus(JOIN_PACE.multipliedBy(subscribers.size()));
+      refreshPeers();
+      flush();
+    }
+  }
+
+  /// When [#flushJoins] is due, or null.
+  public @Nullable Instant wakeAt() {
+    return hasJoins ? quietUntil : null;
   }
 
   private static Network ingress(ClusterState state) {
@@ -199,6 +227,7 @@ public final class NetworkFeed {
   }
 
   private void refreshPeers() {
+    hasJoins = false;
     var before = peers;
     peers = PeerAddressConflicts.peers(state);
     for (var id : differences(before, peers)) {

@@ -4,7 +4,9 @@ import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
@@ -45,15 +47,27 @@ public final class MeshView {
       services.clear();
     }
     update.getRemovedList().forEach(services::remove);
-    update.getServicesList().forEach(service -> services.remove(service.getServiceId()));
+    var told = new HashMap<String, MeshService>();
     for (var service : update.getServicesList()) {
-      services.merge(
+      told.merge(
           service.getServiceId(),
           service,
           (before, next) -> before.toBuilder().addAllEndpoints(next.getEndpointsList()).build());
     }
+    told.forEach(
+        (id, service) -> services.put(id, service.getPartial() ? whole(service) : service));
     refreshDraining();
     return update;
+  }
+
+  private MeshService whole(MeshService partial) {
+    var known = services.getOrDefault(partial.getServiceId(), MeshService.getDefaultInstance());
+    var endpoints = new LinkedHashMap<String, MeshEndpoint>();
+    known.getEndpointsList().forEach(each -> endpoints.put(each.getTaskId(), each));
+    partial.getEndpointsList().forEach(each -> endpoints.put(each.getTaskId(), each));
+    partial.getRemovedEndpointsList().forEach(endpoints::remove);
+    var whole = partial.toBuilder().clearPartial().clearRemovedEndpoints().clearEndpoints();
+    return whole.addAllEndpoints(endpoints.values()).build();
   }
 
   /// Marks endpoints as draining until the managers say otherwise. Returns whether there were any.

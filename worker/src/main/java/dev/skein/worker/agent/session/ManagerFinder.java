@@ -3,6 +3,7 @@ package dev.skein.worker.agent.session;
 import dev.skein.model.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.random.RandomGenerator;
@@ -111,13 +112,17 @@ public final class ManagerFinder {
   }
 
   /// The pause before [#next] is tried.
-  public Duration pause() {
+  ///
+  /// @param slack the last leader's. The quick tries of a large cluster's nodes are further apart,
+  ///   or they would take the managers' time from the election
+  public Duration pause(Duration slack) {
     if (atOnce) {
       atOnce = false;
       return Duration.ZERO;
     }
     // The first tries are quick; then the pauses double up to the slowest.
-    var half = new Backoff(QUICK, SLOWEST).delay(failures - QUICK_TRIES).toNanos() / 2;
+    var quick = Collections.max(List.of(QUICK, slack.dividedBy(2)));
+    var half = new Backoff(quick, SLOWEST).delay(failures - QUICK_TRIES).toNanos() / 2;
     return Duration.ofNanos(half + random.nextLong(half + 1));
   }
 }

@@ -16,7 +16,7 @@ final class ManagerFinderTest {
 
   @Test
   void theFirstTryIsMadeAtOnce() {
-    assertThat(finder.pause()).isEqualTo(Duration.ZERO);
+    assertThat(finder.pause(Duration.ZERO)).isEqualTo(Duration.ZERO);
   }
 
   @Test
@@ -32,11 +32,11 @@ final class ManagerFinderTest {
 
   @Test
   void aSuccessorIsLookedForQuicklyAndOnlyThenEverMoreSlowly() {
-    assertThat(finder.pause()).isZero();
+    assertThat(finder.pause(Duration.ZERO)).isZero();
     var quick = Duration.ZERO;
     for (var i = 0; i < ManagerFinder.QUICK_TRIES; i++) {
       finder.failed();
-      var pause = finder.pause();
+      var pause = finder.pause(Duration.ZERO);
       assertThat(pause).isBetween(ManagerFinder.QUICK.dividedBy(2), ManagerFinder.QUICK);
       quick = quick.plus(pause);
     }
@@ -44,9 +44,22 @@ final class ManagerFinderTest {
 
     for (var i = 0; i < 100; i++) {
       finder.failed();
-      assertThat(finder.pause()).isLessThanOrEqualTo(ManagerFinder.SLOWEST);
+      assertThat(finder.pause(Duration.ZERO)).isLessThanOrEqualTo(ManagerFinder.SLOWEST);
     }
-    assertThat(finder.pause()).isGreaterThanOrEqualTo(ManagerFinder.SLOWEST.dividedBy(2));
+    assertThat(finder.pause(Duration.ZERO))
+        .isGreaterThanOrEqualTo(ManagerFinder.SLOWEST.dividedBy(2));
+  }
+
+  @Test
+  void theNodesOfALargeClusterSpreadTheirTriesButMakeTheFirstAtOnce() {
+    var slack = Duration.ofSeconds(2);
+    finder.failed();
+    assertThat(finder.pause(slack)).isZero();
+
+    finder.failed();
+
+    assertThat(finder.pause(slack)).isBetween(Duration.ofMillis(500), Duration.ofSeconds(1));
+    assertThat(finder.pause(Duration.ofMinutes(1))).isLessThanOrEqualTo(ManagerFinder.SLOWEST);
   }
 
   @Test
@@ -58,8 +71,8 @@ final class ManagerFinderTest {
 
     finder.failed();
 
-    assertThat(finder.pause()).isZero();
-    assertThat(finder.pause()).isLessThanOrEqualTo(ManagerFinder.QUICK);
+    assertThat(finder.pause(Duration.ZERO)).isZero();
+    assertThat(finder.pause(Duration.ZERO)).isLessThanOrEqualTo(ManagerFinder.QUICK);
   }
 
   @Test
@@ -70,17 +83,17 @@ final class ManagerFinderTest {
     finder.busy();
 
     assertThat(finder.next()).isEqualTo(leader);
-    assertThat(finder.pause()).isGreaterThan(ManagerFinder.QUICK.multipliedBy(3));
+    assertThat(finder.pause(Duration.ZERO)).isGreaterThan(ManagerFinder.QUICK.multipliedBy(3));
     finder.busy();
-    assertThat(finder.pause()).isGreaterThan(ManagerFinder.QUICK.multipliedBy(7));
+    assertThat(finder.pause(Duration.ZERO)).isGreaterThan(ManagerFinder.QUICK.multipliedBy(7));
   }
 
   @Test
   void aManagerThatKnowsTheLeaderSendsTheAgentThereAtOnce() {
-    assertThat(finder.pause()).isZero();
+    assertThat(finder.pause(Duration.ZERO)).isZero();
     finder.redirected("b");
     assertThat(finder.next()).isEqualTo("b");
-    assertThat(finder.pause()).isZero();
+    assertThat(finder.pause(Duration.ZERO)).isZero();
 
     finder.redirected("unheard-of");
     assertThat(finder.next()).isEqualTo("unheard-of");
@@ -88,11 +101,11 @@ final class ManagerFinderTest {
 
   @Test
   void managersThatSendTheAgentToAndFroDoNotMakeItSpin() {
-    assertThat(finder.pause()).isZero();
+    assertThat(finder.pause(Duration.ZERO)).isZero();
     var pauses = 0;
     for (var i = 0; i < 2 * (ManagerFinder.REDIRECTS_MAX + 1); i++) {
       finder.redirected(i % 2 == 0 ? "a" : "b");
-      if (!finder.pause().isZero()) {
+      if (!finder.pause(Duration.ZERO).isZero()) {
         pauses++;
       }
     }

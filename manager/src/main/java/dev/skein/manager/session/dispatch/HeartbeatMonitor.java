@@ -130,9 +130,9 @@ final class HeartbeatMonitor {
     timing = changed;
   }
 
-  /// Gives a node that has not reported yet the time of a takeover to connect.
+  /// Gives a node that has just joined time to connect. Its worker is starting, and has no tasks.
   void expect(Node node, Instant now) {
-    expect(node, timing.takeover(), now);
+    expect(node, timing.standstill(), now);
   }
 
   private void expect(Node node, Duration wait, Instant now) {

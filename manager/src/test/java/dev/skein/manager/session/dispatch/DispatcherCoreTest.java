@@ -936,7 +936,7 @@ final class DispatcherCoreTest {
   void theCoreIsQuietWhenNothingIsToBeDone() {
     world.task("t1", "web", "n1", TASK_STATE_RUNNING);
     var session = world.open("n1");
-    world.pass(PERIOD.multipliedBy(5), session);
+    world.pass(PERIOD.multipliedBy(20), session);
     world.proposals.clear();
     world.forgetSent();
 

@@ -16,6 +16,7 @@ import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkUpdate;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
@@ -150,6 +151,17 @@ final class LargeClusterDispatchTest {
         .flatMap(update -> update.getPeersList().stream())
         .map(NetworkPeer::getNodeId)
         .toList();
+  }
+
+  @Test
+  void aNodeThatHasJustJoinedGetsTimeToStart() {
+    world.node("n1", NodeState.NODE_STATE_UNKNOWN);
+    world.pass(PERIOD.multipliedBy(14));
+    assertThat(down()).isZero();
+
+    world.pass(PERIOD.multipliedBy(2));
+
+    assertThat(down()).isOne();
   }
 
   @Test

@@ -24,7 +24,7 @@ final class StatusReports {
   /// An unanswered report is repeated after this time.
   static final Duration REPEAT_AFTER = Duration.ofSeconds(5);
 
-  /// A step is reported after this time unless a later status replaces it. Shorter starts are a
+  /// A step is reported within this time unless a later status replaces it. Shorter starts are a
   /// single report, of RUNNING.
   static final Duration STEP_DELAY = Duration.ofMillis(200);
 
@@ -80,15 +80,16 @@ final class StatusReports {
       return null;
     }
     // An unanswered report is repeated even if only waiting steps are left of it.
-    var repeated = sentAt != null;
+    // All steps go with the first that is due, or each task of a burst would cost a commit for one.
+    var due = dueAt();
+    var withSteps = due != null && !now.isBefore(due);
     onItsWay.clear();
     var report = TaskStatusReport.newBuilder().setSequence(++sequence);
     for (var entry : unreported.entrySet()) {
       if (onItsWay.size() == UPDATES_MAX) {
         break;
       }
-      var until = waiting.get(entry.getKey());
-      if (!repeated && until != null && now.isBefore(until)) {
+      if (!withSteps && waiting.containsKey(entry.getKey())) {
         continue;
       }
       waiting.remove(entry.getKey());

@@ -101,6 +101,19 @@ final class StatusReportsTest {
   }
 
   @Test
+  void theStepsOfABurstShareOneReport() {
+    reports.stepped("t1", status(TaskState.TASK_STATE_STARTING), NOW);
+    reports.stepped("t2", status(TaskState.TASK_STATE_STARTING), NOW.plusMillis(50));
+    reports.stepped("t3", status(TaskState.TASK_STATE_STARTING), NOW.plusMillis(100));
+
+    var report = next(NOW.plus(StatusReports.STEP_DELAY));
+
+    assertThat(tasks(report)).containsExactly("t1", "t2", "t3");
+    reports.acknowledged(report.getSequence());
+    assertThat(reports.dueAt()).isNull();
+  }
+
+  @Test
   void aStepThatWaitsDoesNotGoAlongWithWhatDoesNot() {
     reports.stepped("t1", status(TaskState.TASK_STATE_PREPARING), NOW);
     reports.stepped("t2", status(TaskState.TASK_STATE_PREPARING), NOW);

@@ -108,6 +108,8 @@ public final class Containerd implements AutoCloseable {
             .eventLoopGroup(threads)
             .overrideAuthority("localhost")
             .maxInboundMessageSize(MESSAGE_BYTES_MAX)
+            // A local socket needs no tuning of the window, which costs a ping for each answer.
+            .flowControlWindow(NettyChannelBuilder.DEFAULT_FLOW_CONTROL_WINDOW)
             .usePlaintext()
             .build();
     return new Containerd(connection, threads, namespace, "");

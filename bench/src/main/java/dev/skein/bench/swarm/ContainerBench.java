@@ -52,7 +52,8 @@ public final class ContainerBench {
     var daemon = swarm.daemon(node).pid();
     var containerd = swarm.sandbox().containerd(node.name());
     try (var service = new Replicas(swarm, Duration.ofSeconds(5))) {
-      service.create(count);
+      service.create(0);
+      service.grow(count);
       if (rows.isEmpty()) {
         // Warms up the client.
         try (var bare = new BareContainers(containerd)) {

@@ -28,17 +28,12 @@ public abstract class LeaderThread implements LeaderRoutine {
   }
 
   /// Like [#pause], for a routine that has found no work in `seen`: waits until the state is
-  /// another, for `longest` at most.
-  public static boolean awaitChange(ClusterStore store, ClusterState seen, Duration longest) {
+  /// another, for a minute at most.
+  public static boolean awaitChange(ClusterStore store, ClusterState seen) {
     var waiting = Thread.currentThread();
     try (var watch = store.watch(() -> LockSupport.unpark(waiting))) {
-      return pause(watch.initial() == seen ? longest : Duration.ZERO);
+      return pause(watch.initial() == seen ? Duration.ofMinutes(1) : Duration.ZERO);
     }
-  }
-
-  /// The same for a routine that only a change of the state gives work.
-  public static boolean awaitChange(ClusterStore store, ClusterState seen) {
-    return awaitChange(store, seen, Duration.ofMinutes(1));
   }
 
   @Override

@@ -126,29 +126,10 @@ public final class ProblemTracker extends LeaderThread {
           LOG.error("the search for problems has failed", bug);
           var _ = pause(SETTLING_MAX);
         }
-      } while (pause(PERIOD) && rest());
+      } while (pause(PERIOD));
     } finally {
       forget();
     }
-  }
-
-  /// Once the list is stored, nothing is due before the next change or the next regular look.
-  /// Returns false once the leadership has ended.
-  private boolean rest() {
-    var state = store.state();
-    var length = restLength(state);
-    return !length.isPositive() || awaitChange(store, state, length);
-  }
-
-  synchronized Duration restLength(ClusterState state) {
-    if (last == null || !last.isSettled || last.index < state.notableIndex()) {
-      return Duration.ZERO;
-    }
-    // By then no problem is too young to be stored, and no write too recent.
-    var later = clock.instant().plus(Duration.ofHours(1));
-    return ProblemRecords.change(state, last.problems, later) == null
-        ? PERIOD_MAX.minusNanos(nanoTime.getAsLong() - last.endNanos)
-        : Duration.ZERO;
   }
 
   private synchronized void forget() {

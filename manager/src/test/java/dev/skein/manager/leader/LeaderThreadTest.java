@@ -14,15 +14,14 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Timeout(60)
+@Timeout(50) // Less than the longest rest.
 class LeaderThreadTest {
   private final InMemoryStore store = new InMemoryStore();
   private final ClusterState seen = store.state();
   private final CompletableFuture<Boolean> goesOn = new CompletableFuture<>();
 
   private Thread startWaiting() {
-    return Thread.ofVirtual()
-        .start(() -> goesOn.complete(LeaderThread.awaitChange(store, seen, Duration.ofDays(1))));
+    return Thread.ofVirtual().start(() -> goesOn.complete(LeaderThread.awaitChange(store, seen)));
   }
 
   private Thread awaitRest() throws InterruptedException {

@@ -104,25 +104,6 @@ final class ProblemTrackerTest {
   }
 
   @Test
-  void theTrackerRestsOnlyWhileNothingWaitsToBeStoredOrLookedAt() throws Exception {
-    reportMemory(1);
-    assertThat(tracker.restLength(world.state())).isZero();
-    pass(7);
-    assertThat(tracker.restLength(world.state())).isEqualTo(ofSeconds(3));
-
-    reportMemory(Long.MAX_VALUE);
-    pass(4);
-    assertThat(stored()).isEmpty();
-    assertThat(tracker.restLength(world.state())).isZero();
-    pass(22);
-    assertThat(stored()).hasSize(1);
-    assertThat(tracker.restLength(world.state())).isPositive();
-
-    world.create(replicated("web", 1));
-    assertThat(tracker.restLength(world.state())).isZero();
-  }
-
-  @Test
   void aSilentNodeDelaysANewLeaderOnlyForAWhile() throws Exception {
     pass(31);
     assertThat(tracker.isSettled()).isTrue();

@@ -21,9 +21,9 @@ final class LeadershipTracker implements AutoCloseable {
   private final LongPredicate stillLeading;
   private final ExecutorService events;
 
-  // Owned by the events thread; leadingTerm and removed are also read by the watch.
+  // Owned by the events thread; the volatile ones are also read by the watch.
   private volatile long leadingTerm = NONE;
-  private @Nullable String leader;
+  private volatile @Nullable String leader;
   private long membersIndex = Long.MIN_VALUE;
   private boolean member;
   private volatile boolean removed;
@@ -65,6 +65,13 @@ final class LeadershipTracker implements AutoCloseable {
               lose();
             }
           });
+    }
+  }
+
+  /// Corrects the known leader: Ratis reports no loss, and a check may have overtaken its report.
+  void checkLeader(@Nullable String id) {
+    if (!Objects.equals(leader, id)) {
+      leader(id);
     }
   }
 

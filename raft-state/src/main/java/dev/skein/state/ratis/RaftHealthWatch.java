@@ -141,12 +141,13 @@ final class RaftHealthWatch implements AutoCloseable {
     if (storage.hangs(log.stored(), log.next() - 1, now) && division.getInfo().isLeader()) {
       giveUpLeadership(log.stored());
     }
-    if (division.getInfo().getLeaderId() != null) {
+    String leader = RaftMembership.name(division.getInfo().getLeaderId());
+    leadership.checkLeader(leader);
+    if (leader != null) {
       lastLeaderNanos = now;
       isSettled = log.stored() >= log.next() - 1;
       return true;
     }
-    leadership.leader(null);
     if (now - lastLeaderNanos > RaftLimits.NO_LEADER_RECONNECT.toNanos()) {
       lastLeaderNanos = now;
       server.reconnect();

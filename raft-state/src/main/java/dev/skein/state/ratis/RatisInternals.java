@@ -9,24 +9,12 @@ import org.apache.ratis.util.JvmPauseMonitor;
 /// The parts of Ratis that we call although they are not public. Raft's safety depends on none of
 /// them. A version of Ratis that lacks one fails at a member's start.
 final class RatisInternals {
-  private static final Method STATE;
-  private static final Method STAND;
-  private static final Method SET_LEADER;
-  private static final Method STEP_DOWN;
-  private static final Field PAUSE_MONITOR;
-
-  static {
-    try {
-      STATE = method("RaftServerImpl", "getState");
-      STAND = method("RaftServerImpl", "changeToCandidate", boolean.class);
-      SET_LEADER = method("ServerState", "setLeader", RaftPeerId.class, Object.class);
-      STEP_DOWN = method("RaftServerImpl", "stepDownOnJvmPause");
-      PAUSE_MONITOR = type("RaftServerProxy").getDeclaredField("pauseMonitor");
-      PAUSE_MONITOR.setAccessible(true);
-    } catch (ReflectiveOperationException e) {
-      throw new LinkageError("this version of Ratis lacks " + e.getMessage(), e);
-    }
-  }
+  private static final String IMPL = "org.apache.ratis.server.impl.";
+  private static final Method STATE = method("RaftServerImpl", "getState");
+  private static final Method STAND = method("RaftServerImpl", "changeToCandidate", boolean.class);
+  private static final Method STEP_DOWN = method("RaftServerImpl", "stepDownOnJvmPause");
+  private static final Method SET_LEADER =
+      method("ServerState", "setLeader", RaftPeerId.class, Object.class);
 
   private RatisInternals() {}
 
@@ -49,17 +37,18 @@ final class RatisInternals {
 
   /// Ends the thread that looks for pauses of the process. No setting does.
   static void stopPauseMonitor(RaftServer server) throws ReflectiveOperationException {
-    ((JvmPauseMonitor) PAUSE_MONITOR.get(server)).stop();
+    Field monitor = server.getClass().getDeclaredField("pauseMonitor");
+    monitor.setAccessible(true);
+    ((JvmPauseMonitor) monitor.get(server)).stop();
   }
 
-  private static Method method(String type, String name, Class<?>... parameters)
-      throws ReflectiveOperationException {
-    Method method = type(type).getDeclaredMethod(name, parameters);
-    method.setAccessible(true);
-    return method;
-  }
-
-  private static Class<?> type(String name) throws ClassNotFoundException {
-    return Class.forName("org.apache.ratis.server.impl." + name);
+  private static Method method(String type, String name, Class<?>... parameters) {
+    try {
+      Method method = Class.forName(IMPL + type).getDeclaredMethod(name, parameters);
+      method.setAccessible(true);
+      return method;
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError("this version of Ratis lacks " + type + "." + name, e);
+    }
   }
 }

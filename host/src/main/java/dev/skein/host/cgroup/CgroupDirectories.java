@@ -57,8 +57,8 @@ final class CgroupDirectories {
   }
 
   /// The number in a file, or the one after `key` in a file of key-value lines.
-  static OptionalLong read(Path file, String key) throws IOException {
-    return KernelText.read(file.toString()).after(key.isEmpty() ? "" : key + " ");
+  static OptionalLong read(String file, String key) throws IOException {
+    return KernelText.read(file).after(key.isEmpty() ? "" : key + " ");
   }
 
   /// A task's usage from the counters that its cgroups have, and otherwise from its processes.

@@ -200,9 +200,9 @@ final class CgroupV1 implements ProcessContainment {
   }
 
   /// The file does not exist when the controller is not mounted or the task did not need it.
-  private Path file(String controller, String taskId, String name) {
-    var mount = controllers.getOrDefault(controller, Path.of("/nonexistent"));
-    return mount.resolve(group).resolve(taskId).resolve(name);
+  private String file(String controller, String taskId, String name) {
+    var mount = controllers.get(controller);
+    return (mount == null ? "/nonexistent" : mount) + "/" + group + "/" + taskId + "/" + name;
   }
 
   private Path directory(String controller, String taskId) {

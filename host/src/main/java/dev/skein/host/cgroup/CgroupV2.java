@@ -132,18 +132,16 @@ final class CgroupV2 implements ProcessContainment {
   public TaskUsage usage(String taskId, @Nullable ProcessId main, TaskUsage before)
       throws IOException {
     var cgroup = parent.resolve(taskId);
-    var cpu = CgroupDirectories.read(cgroup.resolve("cpu.stat"), "usage_usec");
-    var memory = CgroupDirectories.read(cgroup.resolve("memory.current"), "");
-    var reclaimable =
-        CgroupDirectories.read(cgroup.resolve("memory.stat"), "inactive_file").orElse(0);
+    var cpu = CgroupDirectories.read(cgroup + "/cpu.stat", "usage_usec");
+    var memory = CgroupDirectories.read(cgroup + "/memory.current", "");
+    var reclaimable = CgroupDirectories.read(cgroup + "/memory.stat", "inactive_file").orElse(0);
     var cpuNanos = cpu.isPresent() ? OptionalLong.of(cpu.getAsLong() * 1000) : cpu;
     return CgroupDirectories.usage(cgroup, cpuNanos, memory, reclaimable, before);
   }
 
   @Override
   public boolean oomKilled(String taskId) throws IOException {
-    return CgroupDirectories.read(parent.resolve(taskId).resolve("memory.events"), "oom_kill")
-            .orElse(0)
+    return CgroupDirectories.read(parent.resolve(taskId) + "/memory.events", "oom_kill").orElse(0)
         > 0;
   }
 

@@ -48,10 +48,13 @@ public final class Firewall {
 
   /// Returns a value that equals an earlier one only if no table of nftables has changed since, nor
   /// anything else that [#open] and [IpForwarding#repair] look at. Usually starts no program.
-  public static Object version(Namespace host) throws IOException {
+  public static Object version(Namespace host) {
     try (var kernel = new Nftables(host)) {
       return List.of(
           kernel.generation(), legacyRules(host, FORWARD), host.setting(IpForwarding.SETTING));
+    } catch (IOException e) {
+      // The repair then runs, and names the part that fails.
+      return new Object();
     }
   }
 

@@ -26,6 +26,8 @@ final class NetworkSegment {
   private final Network network;
   private final Map<String, String> links;
   private final int vni;
+  private final String bridge;
+  private final String tunnel;
   private @Nullable Overlay followed;
 
   /// 0 when unknown. Finding it lists all links of the host.
@@ -41,16 +43,18 @@ final class NetworkSegment {
     this.network = network;
     this.links = links;
     vni = Underlay.vni(network, node.dataAddress());
+    var id = IpArguments.name(network.getId());
+    bridge = "br-" + id.substring(0, Math.min(id.length(), 12));
+    tunnel = "vx-" + IpArguments.digest(id + node.dataAddress().getHostAddress());
   }
 
   String bridge() {
-    var id = IpArguments.name(network.getId());
-    return "br-" + id.substring(0, Math.min(id.length(), 12));
+    return bridge;
   }
 
   /// The name changes with the node's address, and so the link is made anew.
   String tunnel() {
-    return "vx-" + IpArguments.digest(network.getId() + node.dataAddress().getHostAddress());
+    return tunnel;
   }
 
   static String port(NetworkSandbox sandbox, Link link) {

@@ -363,12 +363,11 @@ public final class NodeNetworkFabric {
     var all = rewire(true);
     serve(all, true);
     if (!all.isEmpty()) {
-      var forwards = all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent());
-      problems.attempt("packet filter", () -> repairFilter(forwards));
+      repairFilter(all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent()));
     }
   }
 
-  private void repairFilter(boolean forwards) throws IOException {
+  private void repairFilter(boolean forwards) {
     var now = List.of(Firewall.version(node.host()), forwards);
     if (!now.equals(repairedFilter)) {
       var done = problems.attempt("host rules", () -> applyHostRules(true));

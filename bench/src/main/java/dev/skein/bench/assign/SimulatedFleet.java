@@ -42,7 +42,7 @@ public final class SimulatedFleet implements AutoCloseable {
 
   private final List<SimulatedWorker> workers = new ArrayList<>();
   private final ScheduledExecutorService reports =
-      Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+      Executors.newSingleThreadScheduledExecutor(Thread.ofPlatform().daemon().factory());
   private final Random random = new Random(1);
 
   private SimulatedFleet() {}

@@ -55,7 +55,8 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
             CLOCK,
             (target, tls) -> from(address, NettyChannelBuilder.forTarget(target, tls)));
     var credentials = new NodeTls(identity, CLOCK).channelCredentials();
-    var channels = new ManagerChannels(credentials, channel -> from(address, channel));
+    var channels =
+        new ManagerChannels(credentials, channel -> from(address, channel).directExecutor());
     var processes = new SimulatedRuntime(RuntimeKind.PROCESS, CLOCK);
     var containers = new SimulatedRuntime(RuntimeKind.CONTAINER, CLOCK);
     var description =
@@ -71,7 +72,7 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
                 CLOCK,
                 System::nanoTime,
                 new Random(number),
-                Thread.ofVirtual().factory()),
+                Thread.ofPlatform().daemon().factory()),
             channels::to,
             Map.of(processes.kind().id(), processes, containers.kind().id(), containers),
             new NoNetwork(),

@@ -16,8 +16,7 @@ import java.util.random.RandomGenerator;
 /// @param nanoTime a monotonic clock in nanoseconds
 /// @param random spreads reconnections
 /// @param threads makes the agent's two threads, for its loop and its heartbeats. Platform threads
-///     on a node, so that nothing else can starve the heartbeats; virtual ones for a thousand
-///     simulated workers in one process
+///   on a node, so that nothing else can starve the heartbeats; virtual ones only in tests
 public record AgentConfig(
     String nodeId,
     String addr,

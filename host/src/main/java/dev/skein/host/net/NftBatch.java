@@ -42,7 +42,7 @@ public final class NftBatch {
   private static final int NF_ACCEPT = 1;
   private static final int NFTA_RULE_CHAIN = 2;
   private static final int NFTA_RULE_EXPRESSIONS = 4;
-  private static final int NFTA_SET_NAME = 2;
+  static final int NFTA_SET_NAME = 2;
   private static final int NFTA_SET_FLAGS = 3;
   private static final int NFTA_SET_KEY_TYPE = 4;
   private static final int NFTA_SET_KEY_LEN = 5;

@@ -18,6 +18,7 @@ public final class Nftables implements AutoCloseable {
   private static final int NFNL_MSG_BATCH_END = 17;
   private static final int NFT_MSG_GETCHAIN = 4;
   private static final int NFT_MSG_GETRULE = 7;
+  private static final int NFT_MSG_GETSETELEM = 13;
   private static final int NFT_MSG_GETGEN = 16;
   private static final int NFTA_GEN_ID = 1;
   private static final int NLM_F_DUMP = 0x300;
@@ -56,6 +57,12 @@ public final class Nftables implements AutoCloseable {
   /// A table's rules in the kernel's encoding; none if it is missing.
   List<ByteBuffer> rules(int family, String table) throws IOException {
     return ask(NFT_MSG_GETRULE, NLM_F_DUMP, NftBatch.in(family, table));
+  }
+
+  /// A set's elements with their counters, in the kernel's encoding.
+  public List<ByteBuffer> elements(int family, String table, String set) throws IOException {
+    var which = NftBatch.in(family, table).with(NftBatch.NFTA_SET_NAME, set);
+    return ask(NFT_MSG_GETSETELEM, NLM_F_DUMP, which);
   }
 
   private List<ByteBuffer> ask(int type, int flags, NetlinkBuffer body) throws IOException {

@@ -57,6 +57,10 @@ final class KernelCounters {
     flows.forEach((route, each) -> open.merge(route.port(), each.count(), Integer::sum));
   }
 
+  synchronized boolean hasOpen() {
+    return !open.isEmpty();
+  }
+
   /// Returns the proxy's counters plus the kernel's. Forgets ports that the proxy no longer has.
   synchronized MeshStats addTo(MeshStats proxy) {
     var ports = proxy.ports().stream().map(MeshStats.Port::key).collect(Collectors.toSet());

@@ -80,6 +80,7 @@ public final class KernelMesh implements IngressMesh {
   private @Nullable EndpointTable table;
 
   private boolean watching;
+  private @Nullable MeshStatus followed;
 
   private boolean clean;
 
@@ -178,6 +179,7 @@ public final class KernelMesh implements IngressMesh {
   }
 
   private void follow(MeshStatus status) {
+    followed = status;
     jobs.attempt(WRITE, () -> write(status));
     sweeper.written();
     if (!watching && table != null && (wanted || !clean)) {
@@ -232,12 +234,15 @@ public final class KernelMesh implements IngressMesh {
 
   private void repair() throws IOException {
     synchronized (this) {
-      // Ports may have been bound meanwhile, and have connections to count.
-      if (!planned.isEmpty() || !nft.isWritten()) {
-        follow(proxy.status());
+      // Ports may have been bound meanwhile.
+      var status = proxy.status();
+      if (!status.equals(followed) || !nft.isWritten() || jobs.failure(WRITE) != null) {
+        follow(status);
       }
     }
-    nft.repair();
+    if (nft.repair() || traffic.hasOpen()) {
+      wakeSweeps.run();
+    }
     var written = nft.tunnel();
     if (written != null && hasPeers()) {
       TunnelProbes.announce(written);

@@ -3,9 +3,12 @@ package dev.skein.ingress.kernel;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.NetworkChanges;
+import dev.skein.host.net.NftBatch;
 import dev.skein.host.net.Nftables;
 import dev.skein.ingress.PortKey;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -34,6 +37,9 @@ final class NftTable implements AutoCloseable {
 
   /// The packet filter's version before the last repair; null if that failed.
   private @Nullable Object repairedFilter;
+
+  /// The [#counters] before the last repair.
+  private Object counted = List.of();
 
   /// Null while the kernel's table is missing or unknown.
   private volatile @Nullable MeshTunnel writtenFor;
@@ -79,15 +85,20 @@ final class NftTable implements AutoCloseable {
   }
 
   /// Reads the counters, and restores table and tunnel if somebody has changed them. Without
-  /// published ports and without a change, it runs no program. One thread repairs.
-  void repair() throws IOException {
+  /// traffic and without a change, it runs no program. One thread repairs.
+  ///
+  /// @return whether the kernel may have new connections
+  boolean repair() throws IOException {
     if (!isWritten()) {
-      return;
+      return false;
     }
     var filter = Firewall.version(host);
     boolean suspect = hasNetworkChanged() || !filter.equals(repairedFilter);
     repairedFilter = null;
-    if ((suspect || !written.isEmpty()) && !looksComplete()) {
+    var before = counted;
+    counted = counters();
+    boolean used = suspect || !counted.equals(before);
+    if (used && !looksComplete()) {
       check();
     }
     synchronized (tunnelLock) {
@@ -97,6 +108,27 @@ final class NftTable implements AutoCloseable {
       }
     }
     repairedFilter = filter;
+    return used;
+  }
+
+  /// Returns a value that equals an earlier one only if no packet has passed a port since.
+  private Object counters() {
+    var protocols = written.keySet().stream().map(PortKey::protocolName).distinct().toList();
+    var elements = new ArrayList<Object>();
+    if (protocols.isEmpty()) {
+      return elements;
+    }
+    try (var kernel = new Nftables(host)) {
+      for (var protocol : protocols) {
+        for (var counter : KernelCounters.Counter.values()) {
+          elements.add(kernel.elements(NftBatch.IP, MeshRuleset.NAME, protocol + "_" + counter));
+        }
+      }
+      return elements;
+    } catch (IOException e) {
+      // The listing then names the reason.
+      return new Object();
+    }
   }
 
   private boolean hasNetworkChanged() throws IOException {

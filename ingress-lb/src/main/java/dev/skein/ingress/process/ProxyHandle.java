@@ -50,9 +50,6 @@ final class ProxyHandle {
   /// A proxy that owes an answer for this many ticks does not count as serving.
   private static final int SILENT_TICKS_MAX = 5;
 
-  /// The worker asks for the counters every two seconds, which makes a ping needless.
-  private static final int QUIET_TICKS_MAX = 2;
-
   /// The names of the sockets on which the proxy accepts.
   final Set<String> sockets = new HashSet<>();
 
@@ -72,7 +69,6 @@ final class ProxyHandle {
   private final boolean adopted;
   private final Queue<CompletableFuture<Void>> unanswered = new ArrayDeque<>();
   private int silentTicks;
-  private int quietTicks;
   private @Nullable StallDetector stall;
   private volatile @Nullable String killedBecause;
   private volatile @Nullable ProcessId process;
@@ -174,7 +170,6 @@ final class ProxyHandle {
 
   void answered() {
     silentTicks = 0;
-    quietTicks = 0;
     stall = null;
     unanswered.remove().complete(null);
   }
@@ -193,9 +188,7 @@ final class ProxyHandle {
   void tick() {
     var id = process;
     if (hello != null && unanswered.isEmpty()) {
-      if (++quietTicks > QUIET_TICKS_MAX) {
-        var _ = order(ProxyOrder.newBuilder());
-      }
+      var _ = order(ProxyOrder.newBuilder());
     } else if (id != null && killedBecause == null) {
       silentTicks++;
       if (stall == null) {

@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.NetworkChanges;
+import dev.skein.host.net.NftBatch;
+import dev.skein.host.net.Nftables;
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
@@ -307,6 +309,20 @@ class KernelMeshTest {
         assertThat(changes.any()).as(damage).isTrue();
       }
     }
+  }
+
+  @Test
+  void onlyTrafficMakesARepairListTheCounters() throws IOException {
+    bothTasksSeeTheClient();
+    Await.until("the table was read", () -> site.first.stats().total() == 2);
+    try (var kernel = new Nftables(site.first.host)) {
+      var set = "tcp_" + KernelCounters.Counter.CONNECTIONS;
+      var before = kernel.elements(NftBatch.IP, MeshRuleset.NAME, set);
+      assertThat(kernel.elements(NftBatch.IP, MeshRuleset.NAME, set)).isEqualTo(before);
+      bothTasksSeeTheClient();
+      assertThat(kernel.elements(NftBatch.IP, MeshRuleset.NAME, set)).isNotEqualTo(before);
+    }
+    Await.until("the table was read again", () -> site.first.stats().total() == 4);
   }
 
   @Test

@@ -44,7 +44,8 @@ train() {
   until_ok client a info && until_ok client b info || return 1
   client a swarm init --advertise-addr "$network.1" --listen-addr "$network.1" || return 1
   token=$(client a swarm join-token -q "$1") || return 1
-  client b swarm join --token "$token" --advertise-addr "$network.2" --listen-addr "$network.2" "$network.1:2377" || return 1
+  client b swarm join --token "$token" --advertise-addr "$network.2" --listen-addr "$network.2" "$network.1:2377" ||
+    until_ok joined || return 1
   client a service create --name train --replicas 2 --publish 8000:80 --detach --process -- sleep 1000
   until_ok running
   for words in 'service ps train' 'service ls' 'node ls' 'service inspect train' 'service logs train' \
@@ -61,6 +62,11 @@ leave() {
   client b swarm leave --force
   client a swarm leave --force
 } >>"$work/train.log" 2>&1
+
+# On a busy machine a join outlasts its command.
+joined() {
+  [ "$(client b info --format '{{.Swarm.LocalNodeState}}')" = active ]
+}
 
 running() {
   [ "$(client a service ps train --format '{{.CurrentState}}' | grep -c '^Running')" = 2 ]

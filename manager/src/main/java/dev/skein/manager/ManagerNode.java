@@ -398,6 +398,11 @@ public final class ManagerNode implements AutoCloseable {
     return leader;
   }
 
+  /// The way to this manager within the process; null unless it leads.
+  public @Nullable Channel whileLeading() {
+    return raft.isLeader() ? localChannel : null;
+  }
+
   /// Summarizes this manager's own state for the current caller.
   public LastKnown lastKnown() throws Rejection {
     return views.lastKnown(problemsWithoutQuorum());

@@ -6,6 +6,7 @@ import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.AuditLog;
 import dev.skein.node.address.AddressWatch;
+import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.backup.BackupBlobSources;
 import dev.skein.node.backup.RepositoryBackup;
 import dev.skein.node.certificate.CertificateRenewer;
@@ -33,6 +34,7 @@ import dev.skein.state.seal.UnlockKey;
 import dev.skein.worker.WorkerNode;
 import dev.skein.worker.agent.AgentListener;
 import io.grpc.Channel;
+import io.grpc.ClientInterceptors;
 import io.grpc.Status;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -211,11 +213,22 @@ public final class SwarmMember implements AutoCloseable {
     restoreTunnel();
     renewer.start();
     BlobStore.ofWorker(files.worker()).takeOver(files.restoredBlobs());
-    var started = workers.create(record(), tls.peers(), tunnel, channels::now, new Session());
+    var started = workers.create(record(), tls.peers(), tunnel, this::managerAt, new Session());
     worker = started;
     reportRoots();
     var _ = checkAddresses();
     started.start();
+  }
+
+  private Channel managerAt(String address) {
+    var isOwn = address.equals(NodeAddresses.of(record()).rpc());
+    var port = channels.now(address);
+    return isOwn ? ClientInterceptors.intercept(port, new OwnSession(this::ownLeader)) : port;
+  }
+
+  private @Nullable Channel ownLeader() {
+    var here = manager.running();
+    return here == null || !addresses.problem().isEmpty() ? null : here.whileLeading();
   }
 
   /// See [AddressWatch#look].

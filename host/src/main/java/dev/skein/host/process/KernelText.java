@@ -1,10 +1,11 @@
 package dev.skein.host.process;
 
-import java.io.File;
 import java.io.FileInputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -44,7 +45,8 @@ public final class KernelText {
       }
       return new String(buffer, 0, length, StandardCharsets.ISO_8859_1);
     } catch (FileNotFoundException e) {
-      if (new File(file).exists()) {
+      // A file in a directory that this user may not search is not missing.
+      if (!Files.notExists(Path.of(file))) {
         throw e;
       }
       return "";

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.net.NetworkChanges;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.proto.v1.Capability;
@@ -79,6 +80,38 @@ final class SecurityAsRootTest {
     hosts.publish();
     assertThat(host.description().getWireguardKey()).isNotEqualTo(key);
     assertThat(get(a, "10.0.2.3")).startsWith("b");
+  }
+
+  @Test
+  void anEncryptedNetworkRestsAndIsStillRepaired() throws IOException {
+    hosts.network("safe", "10.0.2.0/24").putOptions(Networks.ENCRYPTED_OPTION, "");
+    var host = hosts.host("wireguard-go");
+    host.task("a", "safe", "10.0.2.2/24");
+    var inside = host.bridges();
+    var link = inside.links().stream().filter(it -> it.startsWith("wg-")).findAny().orElseThrow();
+    Namespace.Action<String> state =
+        () ->
+            inside.run("ip", "route")
+                + inside.run("nft", "list ruleset")
+                + inside.run("wg", "show", link, "listen-port");
+    var whole = state.run();
+    for (var damage :
+        List.of("ip route delete default", "nft flush ruleset", "wg set %s listen-port 9")) {
+      try (var news =
+          new NetworkChanges(inside, NetworkChanges.ROUTING | NetworkChanges.NEIGHBOURS)) {
+        await(
+            "a quiet repair",
+            () -> {
+              var _ = news.any();
+              hosts.pass(NodeNetworks.REPAIR_PERIOD);
+              hosts.pass(NodeNetworks.REPAIR_PERIOD);
+              return !news.any();
+            });
+      }
+      inside.run(damage.formatted(link).split(" "));
+      hosts.pass(NodeNetworks.REPAIR_PERIOD);
+      assertThat(state.run()).as(damage).isEqualTo(whole);
+    }
   }
 
   @Test

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.net.NetworkChanges;
 import dev.skein.host.process.Programs;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.TunnelEnds.End;
@@ -38,6 +39,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("root")
 @Execution(ExecutionMode.CONCURRENT)
@@ -226,6 +229,41 @@ class TunnelAsRootTest {
     send(first.place.host(), "2001:db8::2", 20_000);
     assertThat(isClosed(first.place.host(), "2001:db8::2", 20_000)).isTrue();
     assertThat(markers()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"192.0.2.1, 24, -4", "2001:db8::1, 64, -6"})
+  void aLoneNodeRestsAndStillRepairs(String address, int bits, String family) throws IOException {
+    var host = ends.machine("lone", address + "/" + bits);
+    var end = ends.add(host, address);
+    ends.phase = TunnelPhase.TUNNEL_PHASE_ON;
+    ends.await("the key", () -> end.report().getPhase() == ends.phase);
+    Namespace.Action<String> state =
+        () ->
+            host.run("ip", family, "rule").lines().sorted().toList()
+                + host.ip(List.of("route show table all protocol 83"))
+                + host.run("nft", "list ruleset").lines().sorted().toList();
+    var whole = state.run();
+    for (var damage :
+        List.of(
+            "ip " + family + " rule flush protocol 83",
+            "ip " + family + " route flush table all protocol 83",
+            "nft flush ruleset")) {
+      try (var news = new NetworkChanges(host, NetworkChanges.ROUTING)) {
+        await(
+            "a quiet repair",
+            () -> {
+              var _ = news.any();
+              var filter = Firewall.version(host);
+              end.repairNow();
+              end.repairNow();
+              return !news.any() && Firewall.version(host).equals(filter);
+            });
+      }
+      host.run(damage.split(" "));
+      end.repairNow();
+      assertThat(state.run()).as(damage).isEqualTo(whole);
+    }
   }
 
   @Test

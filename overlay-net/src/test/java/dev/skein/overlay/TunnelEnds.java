@@ -115,6 +115,9 @@ final class TunnelEnds {
 
     Tunnel tunnel;
 
+    /// When the tunnel last read the clock in a turn of its work.
+    private volatile long begunAt;
+
     private End(Underlay place) {
       this.place = place;
       peer.setNodeId(place.nodeId()).addAddrs(place.address().getHostAddress());
@@ -128,7 +131,13 @@ final class TunnelEnds {
           "",
           () -> new Tunnel.RpcPorts(0, Set.of(2377), Set.of()),
           _ -> {},
-          () -> System.nanoTime() + clock.get());
+          () -> {
+            var now = System.nanoTime() + clock.get();
+            if (tunnel != null && Thread.holdsLock(tunnel)) {
+              begunAt = now;
+            }
+            return now;
+          });
     }
 
     private Path file() {
@@ -167,6 +176,23 @@ final class TunnelEnds {
               .setPort(2377)
               .setDataPathPort(4789)
               .build());
+    }
+
+    /// Like [#repair], and waits for its end.
+    void repairNow() throws IOException {
+      var working = tunnel;
+      long due;
+      synchronized (working) {
+        repair();
+        due = System.nanoTime() + clock.get();
+      }
+      Hosts.await(
+          "the repair",
+          () -> {
+            synchronized (working) {
+              return begunAt - due >= 0;
+            }
+          });
     }
 
     NodeTunnel report() {

@@ -47,11 +47,11 @@ public final class Firewall {
   }
 
   /// Returns a value that equals an earlier one only if no table of nftables has changed since, nor
-  /// anything else that [#open] and [IpForwarding#repair] look at. Usually starts no program.
+  /// anything else that [#openAll] and [IpForwarding#repair] look at. Usually starts no program.
   public static Object version(Namespace host) {
     try (var kernel = new Nftables(host)) {
       return List.of(
-          kernel.generation(), legacyRules(host, FORWARD), host.setting(IpForwarding.SETTING));
+          kernel.generation(), legacyRules(host, ""), host.setting(IpForwarding.SETTING));
     } catch (IOException e) {
       // The repair then runs, and names the part that fails.
       return new Object();
@@ -220,9 +220,12 @@ public final class Firewall {
     return "comment \"skein " + prefix + "\"";
   }
 
+  /// @param hook empty for all chains
   private static String legacyRules(Namespace host, String hook) throws IOException {
     var used =
         host.call(() -> KernelText.contents(LEGACY_TABLES)).lines().anyMatch("filter"::equals);
-    return used && Programs.find(LEGACY).isPresent() ? host.run(LEGACY, "-w", "-S", hook) : "";
+    return used && Programs.find(LEGACY).isPresent()
+        ? host.run((LEGACY + " -w -S " + hook).split(" "))
+        : "";
   }
 }

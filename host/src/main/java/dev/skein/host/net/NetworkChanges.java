@@ -12,6 +12,9 @@ public final class NetworkChanges implements AutoCloseable {
   /// IPv4 routes. They go unannounced with their link or its address, so these count too.
   public static final int ROUTES = 0x1 | 0x10 | 0x40;
 
+  /// Like [#ROUTES], with IPv6's addresses and routes, the rules of both, and IPv4's settings.
+  public static final int ROUTING = ROUTES | 0x100 | 0x400 | 0x80 | 0x4_0000 | 0x80_0000;
+
   private final Namespace namespace;
   private final int groups;
   private int socket = -1;

@@ -3,6 +3,7 @@ package dev.skein.overlay.tunnel;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
+import dev.skein.host.net.NetworkChanges;
 import dev.skein.model.DurableFile;
 import dev.skein.model.Tunnels;
 import dev.skein.overlay.HostTaskNetwork;
@@ -21,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -61,6 +63,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private final List<InetAddress> own;
   private final TunnelLink link;
   private final TunnelRoutes routes;
+  private final NetworkChanges changes;
   private final StaticNftTable rules;
   private final StaticNftTable taskRules;
   private final NetworkErrors errors = new NetworkErrors();
@@ -94,6 +97,12 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private long repairAt;
   private long idleNanos;
 
+  /// What the last repair depended on, besides [#changes]; null after a failure.
+  private @Nullable Object repaired;
+
+  /// The link's state while it has no peers, whose handshakes would change it.
+  private TunnelLink.@Nullable State resting;
+
   /// Touches neither the disk nor the kernel.
   ///
   /// @param file keeps the last table, which has no secrets
@@ -115,6 +124,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     own = Stream.of(node.address(), node.dataAddress()).distinct().toList();
     link = TunnelLink.of(node.host(), node.nodeId());
     routes = new TunnelRoutes(node.host());
+    changes = new NetworkChanges(node.host(), NetworkChanges.ROUTING);
     rules = new StaticNftTable(node.host(), "skein_" + link.name());
     taskRules = new StaticNftTable(node.host(), "skein_" + link.name() + "_tasks");
     hurryUntil = nanoTime.getAsLong();
@@ -218,24 +228,36 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     }
     var next = NodeTunnel.newBuilder();
     report().ifPresent(last -> next.setPhase(last.getPhase()));
-    var repair = paths == null || now - repairAt >= 0;
-    if (repair) {
+    var due = paths == null || now - repairAt >= 0;
+    if (due) {
       repairAt = now + NodeNetworks.REPAIR_PERIOD.toNanos();
     }
     idleNanos = repairAt - now;
     if (!wanted.isOff()) {
-      if (repair) {
-        errors.attempt("tunnel's firewall", () -> openFirewall(wanted));
-      }
+      var repair = due && needsRepair(wanted);
+      var opened = !repair || errors.attempt("tunnel's firewall", () -> openFirewall(wanted));
       var sealed = seal(repair);
-      if (errors.attempt("tunnel's link", () -> connect(wanted, repair, now)) && sealed) {
+      var works = errors.attempt("tunnel's link", () -> connect(wanted, repair, now)) && sealed;
+      if (works) {
         next.setPhase(wanted.phase());
       }
+      repaired = works && opened ? repaired : null;
     }
     keys.describe(next);
     Optional.ofNullable(paths).ifPresent(all -> all.describe(next, wanted, now));
     publish(next.setError(error()).build());
     return now - hurryUntil < 0 && paths != null && paths.awaitsKey() ? HURRY.toNanos() : idleNanos;
+  }
+
+  /// Asks before the repair lists anything, so no change falls between the two.
+  private boolean needsRepair(TunnelTable wanted) {
+    var before = repaired;
+    repaired = List.of(Firewall.version(node.host()), wanted.node(node.nodeId()).getManager());
+    try {
+      return changes.any() || !repaired.equals(before);
+    } catch (IOException e) {
+      return true;
+    }
   }
 
   private String error() {
@@ -313,13 +335,17 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
       synchronized (sealing) {
         routes.forget();
       }
+      resting = null;
       borrows = link.raise(program, own);
     }
     var all = paths == null ? new PeerPaths(node.host(), node.nodeId(), own, this::hurry) : paths;
     paths = all;
-    var state = link.read();
+    var alone = wanted.peersOf(node.nodeId()).isEmpty();
+    var state = alone && resting != null ? resting : link.read();
     var announced = wanted.node(node.nodeId()).getNextKey();
     var key = keys.step(node.host(), state.privateKey(), announced, now);
+    var settled = new TunnelLink.State(key, wanted.port(), Map.of());
+    resting = alone && state.equals(settled) ? state : null;
     var switching = !state.privateKey().isEmpty() && !key.equals(state.privateKey());
     if (switching) {
       all.announceNewKey();
@@ -349,7 +375,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   }
 
   private void turnOff() throws IOException {
-    stopProbes();
+    stopWatching();
     synchronized (sealing) {
       // A newer table may be in effect already.
       if (!table.isOff()) {
@@ -384,7 +410,8 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     }
   }
 
-  private void stopProbes() throws IOException {
+  private void stopWatching() throws IOException {
+    changes.close();
     if (paths != null) {
       paths.close();
       paths = null;
@@ -397,7 +424,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     synchronized (sealing) {
       closed = true;
     }
-    errors.attempt("tunnel's probes", this::stopProbes);
+    errors.attempt("tunnel's probes", this::stopWatching);
     wake();
   }
 }

@@ -71,17 +71,22 @@ record TunnelLink(Namespace host, String name) {
     host.sysctl("net.ipv6.conf." + name + ".addr_gen_mode", "1");
     var commands = new ArrayList<String>();
     commands.add("link set %s mtu %d up".formatted(name, MTU));
-    commands.add("address replace %s dev %s scope host".formatted(ADDRESS, name));
+    // The kernel would announce even a replacement that changes nothing.
+    var listing = host.run("ip", "-oneline", "address", "show", name);
+    if (!listing.contains(ADDRESS)) {
+      commands.add("address replace %s dev %s scope host".formatted(ADDRESS, name));
+    }
     var borrowed = new ArrayList<InetAddress>();
     for (var address : own) {
       var owners = host.run("ip", "-oneline", "address", "show", "to", address.getHostAddress());
       if (owners.lines().allMatch(line -> line.contains(name))) {
         borrowed.add(address);
+      }
+      if (owners.isBlank()) {
         commands.add("address replace %s dev %s".formatted(address.getHostAddress(), name));
       }
     }
-    for (var line :
-        host.run("ip", "-oneline", "address", "show", name, "scope", "global").lines().toList()) {
+    for (var line : listing.lines().filter(it -> it.contains(" scope global")).toList()) {
       var present = line.split("\\s+", 5)[3];
       if (!borrowed.contains(IpArguments.address(present))) {
         commands.add("address delete %s dev %s".formatted(present, name));

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /// The tunnel's routing rules and routes. Behind each peer's route lies an `unreachable` one, which
@@ -39,6 +40,7 @@ final class TunnelRoutes {
   private static final Pattern UNREACHABLE = Pattern.compile("(?m)^unreachable (\\S+)");
   private static final Pattern ROUTE =
       Pattern.compile("(?m)^(\\S+) dev .* src (\\S+) .*mtu lock (\\d+)");
+  private static final Pattern PROBES = Pattern.compile("(?m)^default dev (\\S+) .*src (\\S+)");
 
   /// @param key those of its selectors that [#SELECTOR] finds, in the order in which `ip` lists
   ///   them
@@ -61,8 +63,9 @@ final class TunnelRoutes {
 
   /// Keeps the traffic from all other ways. Needs no link.
   void seal(TunnelTraffic traffic, long nowNanos) throws IOException {
-    var wanted = List.of(traffic.rules(true), traffic.own(), traffic.peers());
-    if (wanted.equals(sealed)) {
+    var wanted = List.of(traffic.rules(true), traffic.rules(false), traffic.own(), traffic.peers());
+    Predicate<Long> expired = since -> nowNanos - since >= LINGER.toNanos();
+    if (wanted.equals(sealed) && unwantedSince.values().stream().noneMatch(expired)) {
       return;
     }
     sealed = List.of();
@@ -85,6 +88,8 @@ final class TunnelRoutes {
       var family = ipv4 ? "-4" : "-6";
       change("rule", family, rules, listRules(family), nowNanos);
     }
+    // Another program has deleted these.
+    unwantedSince.values().removeIf(expired);
     sealed = wanted;
   }
 
@@ -123,7 +128,8 @@ final class TunnelRoutes {
     }
     routed = Map.of();
     var found = new HashMap<InetAddress, Integer>();
-    for (var match : ROUTE.matcher(listRoutes()).results().toList()) {
+    var listing = listRoutes();
+    for (var match : ROUTE.matcher(listing).results().toList()) {
       // The node may have moved to another address.
       if (own.contains(IpArguments.address(match.group(2)))) {
         found.put(IpArguments.address(match.group(1)), Integer.valueOf(match.group(3)));
@@ -131,9 +137,14 @@ final class TunnelRoutes {
     }
     var commands = new ArrayList<String>();
     var route = "route replace %s dev " + link + " src %s table %d metric 1" + OURS;
-    for (var from : own.reversed()) {
-      var all = from instanceof Inet4Address ? "0.0.0.0/0" : "::/0";
-      commands.add(route.formatted(all, from.getHostAddress(), PROBING));
+    // The kernel would announce even a replacement that changes nothing.
+    var probing = PROBES.matcher(listing).results().filter(match -> match.group(1).equals(link));
+    var sources = probing.map(match -> IpArguments.address(match.group(2))).toList();
+    for (var from : own) {
+      if (source(own, from).equals(Optional.of(from)) && !sources.contains(from)) {
+        var all = from instanceof Inet4Address ? "0.0.0.0/0" : "::/0";
+        commands.add(route.formatted(all, from.getHostAddress(), PROBING));
+      }
     }
     mtus.forEach(
         (to, mtu) -> {

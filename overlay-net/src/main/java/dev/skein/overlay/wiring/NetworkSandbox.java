@@ -155,13 +155,8 @@ public final class NetworkSandbox {
 
   /// Applies the rules of a virtual machine that has cards. Thread-safe.
   synchronized void guard(boolean check) throws IOException {
-    if (stopped || record.getGuest().getCardsCount() == 0) {
-      return;
-    }
-    if (check) {
-      guestRules.repair(GuestNftRules.of(record));
-    } else {
-      guestRules.apply(GuestNftRules.of(record));
+    if (!stopped && record.getGuest().getCardsCount() > 0) {
+      guestRules.apply(GuestNftRules.of(record), check);
     }
   }
 

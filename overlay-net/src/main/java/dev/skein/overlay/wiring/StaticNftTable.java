@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.host.net.Firewall;
 import dev.skein.host.net.Namespace;
 import java.io.IOException;
 import java.util.Collection;
@@ -22,6 +23,9 @@ public final class StaticNftTable {
   /// The kernel's listing of the applied table; null until the first check after a change.
   private @Nullable String listed;
 
+  /// The packet filter's version before the last repair; null if that is unknown or has failed.
+  private @Nullable Object repaired;
+
   /// A base chain.
   ///
   /// @param hook such as `nat hook output priority -100`
@@ -32,10 +36,12 @@ public final class StaticNftTable {
     table = "inet " + name;
   }
 
-  /// Makes the table hold these chains; with `check`, by [#repair].
+  /// Makes the table hold these chains; with `check`, by [#repair] if any table has changed.
   public void apply(Map<String, Chain> chains, boolean check) throws IOException {
-    if (check) {
+    var version = check ? Firewall.version(namespace) : null;
+    if (version != null && !version.equals(repaired)) {
       repair(chains);
+      repaired = version;
     } else {
       apply(chains);
     }
@@ -59,6 +65,7 @@ public final class StaticNftTable {
 
   /// Works like [#apply], but looks at the kernel instead of trusting the last change.
   void repair(Map<String, Chain> chains) throws IOException {
+    repaired = null;
     var found = list();
     if (!found.equals(listed) || !chains.equals(applied)) {
       write(chains, chains, CHAIN.matcher(found).results().map(match -> match.group(1)).toList());

@@ -37,7 +37,7 @@ final class SwitchNamespace {
     this.node = node;
     this.wireGuard = wireGuard;
     namespace = namespace(node);
-    changes = new NetworkChanges(namespace, NetworkChanges.NEIGHBOURS);
+    changes = new NetworkChanges(namespace, NetworkChanges.NEIGHBOURS | NetworkChanges.ROUTING);
   }
 
   static Namespace namespace(Underlay node) {
@@ -53,11 +53,11 @@ final class SwitchNamespace {
   /// Works like [#forget], if the kernel may differ from what was made.
   void check() throws IOException {
     segments.values().forEach(NetworkSegment::forgetMtu);
-    // The kernel announces no change of WireGuard's peers.
-    if (!known || !namespace.exists() || links.containsKey(wireGuard.link()) || changes.any()) {
+    if (!known || !namespace.exists() || changes.any()) {
       forget();
     } else {
       namespace.sysctl(SETTINGS);
+      wireGuard.check();
     }
   }
 

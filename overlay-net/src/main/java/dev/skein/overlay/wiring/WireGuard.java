@@ -88,6 +88,15 @@ final class WireGuard {
     applied = null;
   }
 
+  /// Checks the rules, and makes the next step set the peers: the kernel announces neither.
+  void check() throws IOException {
+    if (applied != null) {
+      applied = null;
+      rules.apply(NO_INPUT_FROM_TASKS, true);
+      applied = "";
+    }
+  }
+
   void follow(NetworkTable table) throws IOException {
     var self = table.peers().get(node.nodeId());
     if (self != null && self.getWireguardKey().equals(publicKey)) {
@@ -117,12 +126,16 @@ final class WireGuard {
         node.host().ip(List.of("link set %s netns %s".formatted(link(), namespace.file())));
       }
     }
-    var everywhere = node.dataAddress() instanceof Inet4Address ? "0.0.0.0/0" : "::/0";
-    namespace.ip(
-        List.of(
-            "address replace %s dev %s".formatted(inside(node.dataAddress()), link()),
-            "link set %s mtu %d up".formatted(link(), MTU),
-            "route replace %s dev %s".formatted(everywhere, link())));
+    var family = node.dataAddress() instanceof Inet4Address ? "-4" : "-6";
+    var address = inside(node.dataAddress());
+    // The kernel would announce even a replacement that changes nothing.
+    if (namespace.run("ip", "address", "show", link(), "to", address).isBlank()) {
+      namespace.run("ip", "address", "replace", address, "dev", link());
+    }
+    namespace.ip(List.of("link set %s mtu %d up".formatted(link(), MTU)));
+    if (namespace.run("ip", family, "route", "show", "default", "dev", link()).isBlank()) {
+      namespace.run("ip", family, "route", "replace", "default", "dev", link());
+    }
   }
 
   private String configuration(NetworkTable table) {

@@ -32,7 +32,7 @@ repository() {
   echo $! >"$work/repository.pid"
 }
 
-# boot N IMAGE [QEMU'S OPTIONS]: starts a machine with a fresh disk. Its console is in $work/N.log.
+# boot N IMAGE [QEMU'S OPTIONS]: starts a machine with one core, 3 GB and a fresh disk. Its console is in $work/N.log.
 boot() {
   case $(cat "$2/architecture") in
     # Debian 13's systemd can't mount anything on the processor "max" of QEMU 7.2.
@@ -56,11 +56,12 @@ Host m$1 10.213.0.$1
 END
   options="rw console=$console mitigations=off net.ifnames=0 systemd.show_status=error systemd.default_timeout_start_sec=10min"
   # shellcheck disable=SC2086 # Command and options are words.
-  $qemu ${3:-} -accel tcg -m 3072 -nodefaults -display none -serial "file:$work/$1.log" \
+  $qemu -accel tcg -m 3072 -nodefaults -display none -serial "file:$work/$1.log" \
     -kernel "$2/kernel" -initrd "$2/initrd" \
     -append "$options systemd.hostname=m$1 ip=10.213.0.$1::10.213.0.254:24::eth0:off" \
-    -drive "file=$work/$1.disk,if=virtio,cache=unsafe" -device virtio-rng-pci \
-    -netdev "tap,id=lan,ifname=m$1,script=no" -device "virtio-net-pci,netdev=lan,romfile=,mac=$(printf 52:54:00:00:00:%02x "$1")" &
+    -drive "file=$work/$1.disk,id=disk,if=virtio,cache=unsafe" -device virtio-rng-pci \
+    -netdev "tap,id=lan,ifname=m$1,script=no" -device "virtio-net-pci,netdev=lan,romfile=,mac=$(printf 52:54:00:00:00:%02x "$1")" \
+    ${3:-} &
   echo $! >"$work/$1.pid"
 }
 

@@ -2,6 +2,8 @@ package dev.skein.worker;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.host.process.MemoryGuard;
+import dev.skein.host.process.ProcessId;
 import dev.skein.model.RuntimeKind;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ContainerRuntime;
@@ -20,6 +22,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,6 +33,7 @@ public final class Runtimes implements AutoCloseable {
 
   private final Map<String, TaskRuntime> byName = new TreeMap<>();
   private final String daemonId;
+  private volatile @Nullable Thread memoryGuard;
 
   private Runtimes(String daemonId) {
     this.daemonId = daemonId;
@@ -61,10 +65,17 @@ public final class Runtimes implements AutoCloseable {
               case VM -> new VmRuntime(own, daemonId, runtimes.containers(), clock);
             });
       }
+      runtimes.memoryGuard = MemoryGuard.start(runtimes::killForMemory);
       return runtimes;
     } catch (IOException | RuntimeException e) {
       runtimes.close();
       throw e;
+    }
+  }
+
+  private void killForMemory(ProcessId process) throws IOException {
+    for (var runtime : all()) {
+      runtime.killForMemory(process);
     }
   }
 
@@ -136,6 +147,10 @@ public final class Runtimes implements AutoCloseable {
 
   @Override
   public void close() {
+    var guard = memoryGuard;
+    if (guard != null) {
+      guard.interrupt();
+    }
     all().forEach(TaskRuntime::close);
   }
 }

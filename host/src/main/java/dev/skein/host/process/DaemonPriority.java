@@ -72,7 +72,11 @@ public final class DaemonPriority {
 
   /// Starts a process of ordinary priority, which the kernel does not spare when memory runs out.
   public static Process start(ProcessBuilder builder) throws IOException {
-    builder.command(OomScore.OWN.unprotected(builder.command()));
+    return startProtected(builder.command(OomScore.OWN.unprotected(builder.command())));
+  }
+
+  /// As [#start], for a process that the kernel spares as it does the daemon.
+  public static Process startProtected(ProcessBuilder builder) throws IOException {
     return raised ? startOn(STARTERS, builder) : builder.start();
   }
 

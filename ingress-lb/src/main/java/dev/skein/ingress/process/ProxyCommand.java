@@ -120,7 +120,7 @@ public record ProxyCommand(
     environment.put("CLASSPATH", ownClassPath());
     environment.put("LC_ALL", "C.UTF-8");
     environment.put("MALLOC_ARENA_MAX", "4");
-    var process = DaemonPriority.start(builder);
+    var process = DaemonPriority.startProtected(builder);
     ContainmentDetector.separate(process.pid());
     return process;
   }

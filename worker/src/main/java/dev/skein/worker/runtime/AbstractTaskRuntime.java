@@ -3,6 +3,7 @@ package dev.skein.worker.runtime;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
@@ -96,6 +97,13 @@ public abstract class AbstractTaskRuntime<T extends StartedTask> implements Task
         };
     Thread.ofVirtual().name("task-stop").start(stop);
     return stopped;
+  }
+
+  @Override
+  public void killForMemory(ProcessId process) throws IOException {
+    for (var task : tasks.values()) {
+      task.killForMemory(process);
+    }
   }
 
   /// Freezes a task until the result is closed, the limit has passed, or the task is stopped or

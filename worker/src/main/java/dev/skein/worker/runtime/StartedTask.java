@@ -5,6 +5,7 @@ import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
+import dev.skein.host.process.Signals;
 import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
 import java.time.Duration;
@@ -36,6 +37,7 @@ public abstract class StartedTask {
   private Freezer.@Nullable Freeze freeze;
   private int fences;
   private volatile TaskUsage lastUsage = TaskUsage.NONE;
+  private volatile boolean killedForMemory;
 
   /// @param pid the main process, or 0 if unknown
   protected StartedTask(TaskSpec spec, long pid, TaskLog log, RuntimeDependencies services)
@@ -106,6 +108,20 @@ public abstract class StartedTask {
     }
     lastUsage = usage;
     return usage;
+  }
+
+  /// See [TaskRuntime#killForMemory].
+  void killForMemory(ProcessId process) throws IOException {
+    if (runs() && processes().contains(process.pid())) {
+      killedForMemory = true;
+      Signals.send(process, Signal.KILL);
+      LOG.warn("the machine is out of memory: killed process {} of task {}", process.pid(), id());
+    }
+  }
+
+  /// Whether one of the task's processes was killed for lack of memory.
+  protected boolean oomKilled() throws IOException {
+    return killedForMemory || services.containment().oomKilled(id());
   }
 
   synchronized Freezer.Freeze prepareFreeze(Duration limit) throws IOException {
@@ -194,7 +210,7 @@ public abstract class StartedTask {
           "the log could not be written within the last 24 hours, so output may be missing. Keep"
               + " space free on the daemon's disk.");
     }
-    if (runs() && services.containment().oomKilled(id())) {
+    if (runs() && oomKilled()) {
       warnings.add(
           TaskExit.OUT_OF_MEMORY + ". Raise the memory limit, or free memory on the node.");
     }

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime;
 
 import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Console;
@@ -129,6 +130,9 @@ public interface TaskRuntime extends AutoCloseable {
   default Map<String, List<String>> warnings() throws IOException {
     return Map.of();
   }
+
+  /// Kills the process if it belongs to a task, which then counts as out of memory.
+  default void killForMemory(ProcessId process) throws IOException {}
 
   /// Ends and removes all tasks of a daemon that is gone for good, and everything else that the
   /// runtime left on the machine. Call nothing else but [#close].

@@ -5,6 +5,7 @@ import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
+import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Console;
@@ -104,6 +105,14 @@ public final class VmRuntime implements TaskRuntime {
   /// Whether the task is a VM, which may be only prepared, or not yet adopted.
   public boolean isMachine(String taskId) {
     return Files.exists(directory(taskId).path());
+  }
+
+  @Override
+  public void killForMemory(ProcessId process) throws IOException {
+    var opened = supervisor;
+    if (opened != null) {
+      opened.killForMemory(process);
+    }
   }
 
   /// The runtime of the VMs' processes.

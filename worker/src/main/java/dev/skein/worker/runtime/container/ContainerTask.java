@@ -189,7 +189,7 @@ final class ContainerTask extends StartedTask {
         if (adopted && engine.isUnstarted(process())) {
           engine.start(process());
         }
-        return note(awaitCode(), services.containment().oomKilled(id()));
+        return note(awaitCode(), oomKilled());
       } catch (ContainerdException e) {
         if (!e.isNotFound()) {
           throw e;

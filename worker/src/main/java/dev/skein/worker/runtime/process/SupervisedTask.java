@@ -129,7 +129,7 @@ final class SupervisedTask extends StartedTask {
   private TaskExit result(boolean ownEnd, String lostReason, String left) {
     try {
       var code = ownEnd ? directory.exitCode() : OptionalInt.empty();
-      var oomKilled = services.containment().oomKilled(id());
+      var oomKilled = oomKilled();
       var result =
           code.isPresent()
               ? TaskExit.of(code.getAsInt(), oomKilled, directory.exitedAt())

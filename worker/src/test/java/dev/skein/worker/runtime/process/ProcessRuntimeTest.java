@@ -54,6 +54,27 @@ class ProcessRuntimeTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void onlyAProcessOfATaskIsKilledForMemory(boolean cgroups) throws Exception {
+    var foreign = new ProcessBuilder("sleep", "1000").start();
+    try (var lab = new RuntimeLab(cgroups)) {
+      var greedy = lab.shell("greedy", "exec sleep 1000");
+      var modest = lab.shell("modest", "exec sleep 1000");
+
+      lab.runtime().killForMemory(ProcFs.stat(foreign.pid()).orElseThrow().id());
+      lab.runtime().killForMemory(ProcFs.stat(greedy.pid()).orElseThrow().id());
+
+      assertThat(RuntimeLab.exitOf(greedy).message())
+          .isEqualTo("task: non-zero exit (137), out of memory");
+      assertThat(foreign.isAlive()).isTrue();
+      assertThat(modest.exit()).isNotDone();
+      assertThat(lab.runtime().warnings().get("modest")).isEmpty();
+    } finally {
+      foreign.destroyForcibly();
+    }
+  }
+
   @Test
   @Tag("root")
   @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")

@@ -115,7 +115,8 @@ public final class MemoryGuard {
     var first = 0L;
     var highest = 0L;
     for (var name : names) {
-      var score = Character.isDigit(name.charAt(0)) ? tables.apply(name + "/oom_score").number(0) : 0;
+      var score =
+          Character.isDigit(name.charAt(0)) ? tables.apply(name + "/oom_score").number(0) : 0;
       if (score > highest) {
         highest = score;
         first = Long.parseLong(name);

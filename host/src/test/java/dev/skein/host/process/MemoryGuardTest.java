@@ -15,10 +15,14 @@ final class MemoryGuardTest {
   private final Map<String, List<String>> proc =
       new HashMap<>(
           Map.of(
-              "self/oom_score", List.of("1500"),
-"10/oom_score", List.of("420"),
-              "11/oom_score", List.of("1030"),
-              "12/oom_score", List.of("680")));
+              "self/oom_score",
+              List.of("1500"),
+              "10/oom_score",
+              List.of("420"),
+              "11/oom_score",
+              List.of("1030"),
+              "12/oom_score",
+              List.of("680")));
   private long cacheMebibytes = 40;
   private long stalledMicros = 90_000_000;
   private final MemoryGuard guard =

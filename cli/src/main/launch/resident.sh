@@ -5,6 +5,8 @@ wait_seconds=2
 # Sets resident to the directory for this user and this build. Fails if there is to be no resident client.
 find_resident() {
   [ -z "$SKEIN_NO_RESIDENT$SKEIN_TASK$JAVA_TOOL_OPTIONS$JDK_JAVA_OPTIONS" ] && [ /proc/self -ef /proc/$$ ] || return
+  # On the smallest machines, tasks need its 25 MB more.
+  { read -r _ resident_kilobytes _ </proc/meminfo; } 2>/dev/null && [ "$resident_kilobytes" -gt 1048576 ] || return
   resident=$XDG_RUNTIME_DIR
   # Root owns /tmp, too, but there others could swap the directory between a check and its use.
   [ -O "$resident" ] && [ ! -k "$resident" ] || resident=/run

@@ -70,7 +70,7 @@ public final class MemoryGuard {
     }
   }
 
-  /// Keeps the used pages of the JVM's native libraries in memory, about 20 MB, which the HTTP
+  /// Keeps the used pages of the JVM's native libraries in memory, about 24 MB, which the HTTP
   /// proxy shares. Compiled Java code needs little else from the disk. Only root may lock that
   /// much.
   private static void lockLibraries() {

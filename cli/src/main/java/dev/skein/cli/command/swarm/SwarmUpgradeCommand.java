@@ -101,6 +101,9 @@ final class SwarmUpgradeCommand {
         PackageChunk.Builder chunk = PackageChunk.newBuilder().setDigest(digest).setOffset(offset);
         chunk.setData(ByteString.copyFrom(in.readNBytes(CHUNK_BYTES)));
         client.post(PATH + "/package", chunk.build(), Empty.getDefaultInstance());
+        // A chunk's copies reach the old generation, which the serial collector would grow to its
+        // limit first. That is more than the smallest node has.
+        System.gc();
       }
     } catch (UnknownOutcomeException e) {
       throw new FailureException("the upload broke off, and nothing was changed: try again");

@@ -28,6 +28,8 @@ done
 # A virtual thread keeps its carrier while it waits for a disk. With the JVM's one carrier a core, every slow write
 # would delay the others until Carriers has replaced its carrier. Idle ones end.
 thread_flags='-Djdk.virtualThreadScheduler.parallelism=8'
+# Three of the JVM's own threads would wake ten times a second. Old objects hardly change, so G1's pauses do its refinement.
+thread_flags="$thread_flags -XX:-G1UseConcRefinement -XX:AsyncDeflationInterval=10000 -XX:ServiceThreadCleanupInterval=10000"
 daemon_flags="$heap_flags $native_flags $code_flags $thread_flags $server_flags"
 # The properties spare each command a search of all jars, and converters that no option uses. It compiles late and
 # without profiles from the cache, because most commands end before compiling pays. macOS has poll(2), but no epoll.

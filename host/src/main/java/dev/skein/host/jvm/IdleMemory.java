@@ -21,7 +21,7 @@ public final class IdleMemory {
   private static final Duration IDLE = INTERVAL.dividedBy(10);
 
   /// Shrinking costs a garbage collection, so a size must have changed by this factor.
-  private static final double CHANGE = 1.1;
+  private static final double CHANGE = 1.05;
 
   /// Of a heap's pools, only the old generation has a threshold.
   private final List<MemoryPoolMXBean> oldGeneration =

@@ -20,7 +20,7 @@ class IdleMemoryTest {
     assertThat(shrinksAfter(3000, 200)).isFalse();
     assertThat(shrinksAfter(20, 200)).isTrue();
     assertThat(shrinksAfter(200, 100)).isFalse();
-    assertThat(shrinksAfter(20, 105)).isFalse();
+    assertThat(shrinksAfter(20, 104)).isFalse();
     assertThat(shrinksAfter(3000, 180)).isFalse();
     assertThat(shrinksAfter(20, 180)).isTrue();
   }

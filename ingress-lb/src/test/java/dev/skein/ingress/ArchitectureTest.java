@@ -31,4 +31,24 @@ class ArchitectureTest {
               "dev.skein.cli..",
               "io.grpc..",
               "org.apache.ratis..");
+
+  /// The proxy's class path has only the jars that `ProxyCommand.JARS` names.
+  @ArchTest
+  static final ArchRule theProxyHasEveryLibraryThatTheModuleUses =
+      classes()
+          .should()
+          .onlyDependOnClassesThat()
+          .resideInAnyPackage(
+              "",
+              "java..",
+              "javax..",
+              "jdk..",
+              "com.sun..",
+              "org.jspecify..",
+              "dev.skein.(host|ingress|metrics|model|proto)..",
+              "io.netty..",
+              "com.google.(protobuf|gson)..",
+              "org.slf4j..",
+              "org.apache.commons.codec..",
+              "org.bouncycastle.(asn1|crypto)..");
 }

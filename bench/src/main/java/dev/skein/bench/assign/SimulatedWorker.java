@@ -72,7 +72,7 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
                 CLOCK,
                 System::nanoTime,
                 new Random(number),
-                Thread.ofPlatform().daemon().factory()),
+                Thread.ofVirtual().factory()),
             channels::to,
             Map.of(processes.kind().id(), processes, containers.kind().id(), containers),
             new NoNetwork(),

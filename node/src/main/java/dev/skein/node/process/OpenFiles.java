@@ -74,8 +74,9 @@ public record OpenFiles(int limit) {
     return Math.min(reserve() / 6, API_CONNECTIONS_MAX);
   }
 
-  /// Connections to each of a manager's two ports for nodes.
+  /// Connections to each of a manager's two ports for nodes. A larger reserve can spare a larger
+  /// share, because the daemon's own files don't grow with it.
   public int rpcConnections() {
-    return reserve() / 8;
+    return Math.max(reserve() / 8, (reserve() - RESERVE_MIN) / 4);
   }
 }

@@ -21,6 +21,11 @@ class OpenFilesTest {
   }
 
   @Test
+  void aManagerWithTwentyThousandFilesTakesAThousandNodes() throws IOException {
+    assertThat(OpenFiles.of(20_000).rpcConnections()).isEqualTo(1_154);
+  }
+
+  @Test
   void aLimitThatIsTooLowIsRefusedWithWhatToDo() {
     assertThatThrownBy(() -> OpenFiles.of(256))
         .isInstanceOf(IOException.class)

@@ -15,8 +15,8 @@ import java.util.random.RandomGenerator;
 /// @param clock dates statuses and times waits; must not jump
 /// @param nanoTime a monotonic clock in nanoseconds
 /// @param random spreads reconnections
-/// @param threads makes the agent's two threads, for its loop and its heartbeats. Platform threads
-///   on a node, so that nothing else can starve the heartbeats; virtual ones only in tests
+/// @param threads makes the thread of the agent's loop: a platform thread on a node, and a virtual
+///   one for each of a thousand simulated workers in one process
 public record AgentConfig(
     String nodeId,
     String addr,

@@ -72,7 +72,7 @@ final class SessionKeeper {
     addresses.addAll(config.managers());
     finder = new ManagerFinder(addresses, config.random());
     connectAt = config.clock().instant();
-    heart = config.threads().newThread(this::beat);
+    heart = Thread.ofPlatform().daemon().name("agent-heartbeat").unstarted(this::beat);
   }
 
   /// Starts the heartbeats' thread. Thread-safe.

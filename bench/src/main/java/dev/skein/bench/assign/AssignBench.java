@@ -27,11 +27,13 @@ import java.util.concurrent.atomic.LongAdder;
 @RealTime
 public final class AssignBench {
   private static final int PLAIN_TASKS_PER_WORKER = 9;
+  private static final int WEB_STEP = 100;
   private static final int SETTLE_SECONDS = 5;
   private static final int LOOK_AGAIN_MS = 250;
 
   private final LocalCluster cluster;
   private final SimulatedFleet fleet;
+  private int webReplicas;
 
   private AssignBench(LocalCluster cluster, SimulatedFleet fleet) {
     this.cluster = cluster;
@@ -77,7 +79,11 @@ public final class AssignBench {
     var leader = cluster.leader();
     requireNoWorkerDown(leader, Instant.now());
     scale(leader, "plain", fleet.size() * PLAIN_TASKS_PER_WORKER);
-    scale(leader, "web", fleet.size() - 1);
+    // Every worker hears of each replica, and here a thousand workers share one core for that.
+    while (webReplicas < fleet.size() - 1) {
+      webReplicas = Math.min(webReplicas + WEB_STEP, fleet.size() - 1);
+      scale(leader, "web", webReplicas);
+    }
     TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
     var sent = new LongAdder();
     for (var agent : fleet.agents()) {

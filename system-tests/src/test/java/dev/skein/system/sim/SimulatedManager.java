@@ -53,6 +53,7 @@ final class SimulatedManager {
   private boolean dead;
   private int inFlight;
   private boolean inDoubt;
+  private final List<Commit> untold = new ArrayList<>();
   private boolean planning;
   private int busyRounds;
   private Instant controlAlarm = Instant.MAX;
@@ -131,6 +132,7 @@ final class SimulatedManager {
       return;
     }
     sessions.put(session.key, session);
+    tellCommits();
     perform(dispatcher.opened(session.key, session.worker.id(), "", hello, clock()));
   }
 
@@ -224,8 +226,22 @@ final class SimulatedManager {
     }
     known = commit.after();
     control.observe(commit);
-    perform(dispatcher.changed(commit, clock()));
+    untold.add(commit);
+    // In some stretches of the log the dispatcher pauses, as after a large broadcast.
+    if (known.index() / 16 % 4 != 0) {
+      tellCommits();
+    } else if (untold.size() == 1) {
+      time.after(Duration.ofMillis(100), this::tellCommits);
+    }
     schedulePlan();
+  }
+
+  private void tellCommits() {
+    var commits = List.copyOf(untold);
+    untold.clear();
+    if (!dead && !commits.isEmpty()) {
+      perform(dispatcher.changed(commits, clock()));
+    }
   }
 
   private void schedulePlan() {

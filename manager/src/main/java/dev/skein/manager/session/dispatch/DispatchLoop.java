@@ -11,6 +11,7 @@ import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import dev.skein.state.StoreException;
 import dev.skein.state.Watch;
+import dev.skein.state.WatchEvent;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
@@ -41,6 +42,11 @@ public final class DispatchLoop {
   /// Maximum queued messages per session; further ones wait in the connection.
   private static final int INBOUND_MAX = 16;
 
+  /// Each further message about commits delays the next commits by a millisecond, up to a limit.
+  private static final int UNPACED_MESSAGES = 250;
+
+  private static final int PACED_MESSAGES_MAX = 2_000;
+
   /// Codes of ended sessions that are logged for operators.
   private static final Set<Status.Code> TOLD =
       Set.of(
@@ -60,6 +66,8 @@ public final class DispatchLoop {
   private final AtomicBoolean commitsNoted = new AtomicBoolean();
   private final Map<Long, AgentStream> streams = new ConcurrentHashMap<>();
   private final SequencedMap<AgentStream, AgentHello> hellos = new LinkedHashMap<>();
+  private final List<WatchEvent> commits = new ArrayList<>();
+  private Instant quietUntil = Instant.EPOCH;
   private final WarningThrottle throttle = new WarningThrottle();
   private final Thread thread;
   private volatile boolean closing;
@@ -162,6 +170,8 @@ public final class DispatchLoop {
       stream.fail(Status.UNAVAILABLE.withDescription("not leading"), new Metadata());
       return;
     }
+    // A daemon that has just started must not get outdated orders.
+    tellCommits();
     streams.put(stream.key, stream);
     perform(core.opened(stream.key, stream.nodeId, stream.source, hello, clock.instant()));
     // Each handled message requests one more, so at most this many are in flight.
@@ -179,12 +189,33 @@ public final class DispatchLoop {
 
   private void readCommits() {
     commitsNoted.set(false);
-    if (closing) {
-      return;
-    }
     for (var event = watch.poll(); event != null; event = watch.poll()) {
-      perform(core.changed(event, clock.instant()));
-      listener.changed(event);
+      commits.add(event);
+    }
+    tellCommitsIfDue();
+  }
+
+  private void tellCommitsIfDue() {
+    if (isDue(commitsDueAt(), clock.instant())) {
+      tellCommits();
+    }
+  }
+
+  private @Nullable Instant commitsDueAt() {
+    return commits.isEmpty() ? null : quietUntil;
+  }
+
+  /// Tells the nodes of all waiting commits together. Each commit may concern every node, so a
+  /// large broadcast is followed by a pause. Otherwise heartbeats would wait behind the messages.
+  private void tellCommits() {
+    var events = List.copyOf(commits);
+    commits.clear();
+    if (!closing && !events.isEmpty()) {
+      var effects = core.changed(events, clock.instant());
+      perform(effects);
+      events.forEach(listener::changed);
+      var paced = Math.clamp(effects.size() - UNPACED_MESSAGES, 0, PACED_MESSAGES_MAX);
+      quietUntil = paced == 0 ? Instant.EPOCH : clock.instant().plusMillis(paced);
     }
   }
 
@@ -206,6 +237,7 @@ public final class DispatchLoop {
         if (next != null) {
           open(next.getKey(), next.getValue());
         }
+        tellCommitsIfDue();
         if (isDue(core.wakeAt(), now)) {
           perform(core.tick(now));
         }
@@ -235,7 +267,7 @@ public final class DispatchLoop {
     if (!hellos.isEmpty()) {
       return 0;
     }
-    var at = Times.earlier(core.wakeAt(), listener.wakeAt());
+    var at = Times.earlier(Times.earlier(core.wakeAt(), listener.wakeAt()), commitsDueAt());
     return at == null
         ? Long.MAX_VALUE
         : TimeUnit.NANOSECONDS.convert(Duration.between(clock.instant(), at));

@@ -263,8 +263,13 @@ public final class DispatcherCore {
     return finish(now);
   }
 
-  /// The replicated state has changed.
-  public List<DispatchEffect> changed(WatchEvent event, Instant now) {
+  /// The replicated state has changed. The nodes hear of all these events together.
+  public List<DispatchEffect> changed(List<? extends WatchEvent> events, Instant now) {
+    events.forEach(event -> follow(event, now));
+    return finish(now);
+  }
+
+  private void follow(WatchEvent event, Instant now) {
     state = event.after();
     reports.follow(state);
     switch (event) {
@@ -303,7 +308,6 @@ public final class DispatcherCore {
         drains.begin(state, now);
       }
     }
-    return finish(now);
   }
 
   /// A proposal ended.
@@ -485,12 +489,12 @@ public final class DispatcherCore {
 
   /// Collects the effects of everything pending.
   private List<DispatchEffect> finish(Instant now) {
+    networks.flush(now);
     // Mesh first: the table must drop a task before its node is told to stop it.
     var update = mesh.changed(sessions.all().size(), now);
     if (update != null) {
       sessions.all().forEach(each -> sessions.sendMesh(each, update.forLevel(each.featureLevel)));
     }
-    networks.flushJoins(now);
     // A node must know that a migration has switched before it loses or gets the task.
     feeds.forEach(feed -> feed.flush(now));
     sessions.assignChanges(state);

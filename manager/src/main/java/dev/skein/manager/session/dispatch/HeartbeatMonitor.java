@@ -47,6 +47,9 @@ final class HeartbeatMonitor {
   /// Lulls after the time of a takeover until nodes are judged although sessions still open.
   static final int LULLS_MAX = 12;
 
+  /// From this many silent nodes on, see [#isCrowdSilent].
+  static final int CROWD = 100;
+
   /// Conflicts in a row that concurrent writers may cause; more are logged.
   private static final int CONFLICTS_USUAL = 5;
 
@@ -56,9 +59,11 @@ final class HeartbeatMonitor {
   private final NodeWriteBatcher writes = new NodeWriteBatcher();
   private final BiConsumer<String, String> warn;
   private final Consumer<String> probe;
-  private final Instant takeoverEndsBy;
+  private Instant returnsEndBy;
   // No node is down before this time, because nodes are returning to this leader.
   private Instant returningUntil = Instant.MIN;
+  // A silent crowd gets no further time before this, which bounds its wait.
+  private Instant judgedUntil;
   private DispatcherTiming timing;
   private int featureLevel;
   private TunnelPhase tunnelPhase;
@@ -101,7 +106,8 @@ final class HeartbeatMonitor {
     this.featureLevel = FeatureLevels.level(state.cluster());
     this.tunnelPhase = ClusterTunnel.phase(state);
     var usual = standstill ? timing.standstill() : timing.takeover();
-    takeoverEndsBy = now.plus(usual).plus(timing.lull().multipliedBy(LULLS_MAX));
+    returnsEndBy = now.plus(usual).plus(timing.lull().multipliedBy(LULLS_MAX));
+    judgedUntil = returnsEndBy.plus(timing.lull());
     for (var node : state.nodes().values()) {
       var rejoin = timeToRejoin(state.cluster(), node);
       expect(node, rejoin.compareTo(usual) > 0 ? rejoin : usual, now);
@@ -171,7 +177,7 @@ final class HeartbeatMonitor {
 
   void opened(String nodeId, String addr, String source, Instant now) {
     var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
-    returningUntil = Collections.min(List.of(now.plus(timing.lull()), takeoverEndsBy));
+    returningUntil = Collections.min(List.of(now.plus(timing.lull()), returnsEndBy));
     entry.addr = addr;
     entry.seenAddr = NumericAddress.parse(source).equals(NumericAddress.parse(addr)) ? "" : source;
     entry.unknownAt = null;
@@ -357,6 +363,11 @@ final class HeartbeatMonitor {
     if (deadline == null || now.isBefore(deadline)) {
       return;
     }
+    if (now.isAfter(judgedUntil) && !now.isBefore(returningUntil) && isCrowdSilent(now)) {
+      returningUntil = now.plus(timing.lull());
+      returnsEndBy = now.plus(timing.lull().multipliedBy(LULLS_MAX));
+      judgedUntil = returnsEndBy.plus(timing.lull());
+    }
     if (now.isBefore(returningUntil)) {
       entry.deadline = returningUntil;
       return;
@@ -380,6 +391,17 @@ final class HeartbeatMonitor {
           case NODE_STATE_UNKNOWN, NODE_STATE_DOWN, UNRECOGNIZED ->
               "the node did not report to the new leader";
         });
+  }
+
+  /// Whether so many nodes miss their heartbeats at once that the leader is the likelier cause.
+  /// Replacing their tasks would only add to its load, so they get the time of a return.
+  private boolean isCrowdSilent(Instant now) {
+    var soon = now.plus(timing.silent().dividedBy(2));
+    return entries.values().stream()
+            .filter(entry -> entry.restartUntil == null)
+            .filter(entry -> entry.deadline != null && entry.deadline.isBefore(soon))
+            .count()
+        >= CROWD;
   }
 
   private void become(String nodeId, Entry entry, NodeState state, String message) {

@@ -33,7 +33,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Tells each node of its peers and of the networks in which it has an endpoint: everything at
-/// first, then the changes. A commit costs its changed members times the nodes of their networks.
+/// first, then the changes. A flush costs its changed members times the nodes of their networks.
 ///
 /// The content follows from the replicated state, so a new leader's equals the old one's. Not
 /// thread-safe: owned by the dispatcher's core.
@@ -55,6 +55,8 @@ public final class NetworkFeed {
   private Set<MemberKey> migrating = Set.of();
   private Map<String, NetworkPeer> peers = Map.of();
   private boolean hasJoins;
+  private boolean hasPeers;
+  private boolean hasIngress;
   private Instant quietUntil = Instant.EPOCH;
   private ClusterState state;
 
@@ -75,7 +77,7 @@ public final class NetworkFeed {
   public void reset(ClusterState from) {
     state = from;
     peers = PeerAddressConflicts.peers(state);
-    Stream.of(rosters, subscribers, services, endpoints).forEach(Map::clear);
+    Stream.of(rosters, changed, subscribers, services, endpoints).forEach(Map::clear);
     state.services().keys().forEach(this::refreshService);
     new TreeSet<>(state.claims().values()).forEach(this::refreshHolder);
     migrating = Set.of();
@@ -88,6 +90,7 @@ public final class NetworkFeed {
   /// Sends a node all that it needs, and the changes from now on. Does nothing if the node is
   /// subscribed already or has no overlay networks.
   public void subscribe(String nodeId, NodeDescription description) {
+    flush();
     if (Networks.lack(description, Networks.OVERLAY_CAPABILITY) != null
         || subscribers.putIfAbsent(nodeId, new Subscriber()) != null) {
       return;
@@ -118,6 +121,7 @@ public final class NetworkFeed {
   /// The nodes of the task's networks that may not know its present state yet, each with the
   /// sequence of the update that tells it. A node without a session learns it by its next first.
   public Map<String, Long> unaware(Task task) {
+    flush();
     var unaware = new HashMap<String, Long>();
     for (var attachment : task.getAttachmentsList()) {
       var roster = rosters.get(attachment.getNetworkId());
@@ -133,11 +137,10 @@ public final class NetworkFeed {
 
   // ---- Commits
 
-  /// Sends the changes of a commit to the nodes that they concern.
+  /// Notes the changes of a commit for the next [#flush].
   public void committed(Commit commit) {
     state = commit.after();
     var hasSettings = false;
-    var hasPeers = false;
     for (var change : commit.changes()) {
       if (change.object() instanceof Task task) {
         refresh(task);
@@ -164,27 +167,19 @@ public final class NetworkFeed {
       }
     }
     refreshMigrations();
-    // An endpoint must not come before its node.
-    if (hasPeers || (hasJoins && !changed.isEmpty())) {
-      refreshPeers();
-    }
-    if (hasSettings && !ingress(commit.before()).equals(ingress(state))) {
-      var ingress = ingress(state);
-      subscribers.keySet().forEach(nodeId -> update(nodeId).room(0).setIngress(ingress));
+    hasIngress |= hasSettings && !ingress(commit.before()).equals(ingress(state));
+  }
+
+  /// Sends the noted changes to the nodes that they concern, and new peers if that is due.
+  public void flush(Instant now) {
+    if (hasJoins && !now.isBefore(quietUntil)) {
+      quietUntil = now.plus(JOIN_PACE.multipliedBy(subscribers.size()));
+      hasPeers = true;
     }
     flush();
   }
 
-  /// Tells the nodes of new peers, if that is due.
-  public void flushJoins(Instant now) {
-    if (hasJoins && !now.isBefore(quietUntil)) {
-      quietUntil = now.plus(JOIN_PACE.multipliedBy(subscribers.size()));
-      refreshPeers();
-      flush();
-    }
-  }
-
-  /// When [#flushJoins] is due, or null.
+  /// When new peers are due, or null.
   public @Nullable Instant wakeAt() {
     return hasJoins ? quietUntil : null;
   }
@@ -228,6 +223,7 @@ public final class NetworkFeed {
 
   private void refreshPeers() {
     hasJoins = false;
+    hasPeers = false;
     var before = peers;
     peers = PeerAddressConflicts.peers(state);
     for (var id : differences(before, peers)) {
@@ -309,6 +305,15 @@ public final class NetworkFeed {
   }
 
   private void flush() {
+    // An endpoint must not come before its node.
+    if (hasPeers || (hasJoins && !changed.isEmpty())) {
+      refreshPeers();
+    }
+    if (hasIngress) {
+      hasIngress = false;
+      var ingress = ingress(state);
+      subscribers.keySet().forEach(nodeId -> update(nodeId).room(0).setIngress(ingress));
+    }
     changed.forEach(
         (id, roster) -> {
           roster.audience().forEach(nodeId -> tell(nodeId, id, roster));

@@ -318,7 +318,11 @@ public final class DispatchWorld {
 
   private void feed() {
     for (var event = watch.poll(); event != null; event = watch.poll()) {
-      perform(core.changed(event, now));
+      var events = new ArrayList<>(List.of(event));
+      for (var next = watch.poll(); next != null; next = watch.poll()) {
+        events.add(next);
+      }
+      perform(core.changed(events, now));
     }
   }
 

@@ -96,6 +96,23 @@ final class LargeClusterDispatchTest {
   }
 
   @Test
+  void aCrowdThatFallsSilentAtOnceGetsTheTimeOfAReturnButOneNodeDoesNot() {
+    takeOver(NODES);
+    var sessions = IntStream.rangeClosed(1, NODES).mapToObj(i -> open("n" + i)).toList();
+    for (var second = 0; second < 40; second++) {
+      sessions.stream().skip(second < 35 ? 0 : 1).forEach(world::heartbeat);
+      world.pass(PERIOD);
+    }
+    assertThat(down()).isOne();
+
+    world.pass(TIMING.silent());
+    assertThat(down()).isOne();
+
+    world.pass(TIMING.lull());
+    assertThat(down()).isEqualTo(NODES);
+  }
+
+  @Test
   void aSmallClusterJudgesAsSoonAsIfNobodyHadReturned() {
     takeOver(5);
     world.pass(PERIOD.multipliedBy(2));
@@ -196,6 +213,26 @@ final class LargeClusterDispatchTest {
     world.sleep(Duration.ZERO);
 
     assertThat(peers(first)).containsExactly("n1", "n2");
+  }
+
+  @Test
+  void waitingCommitsShareOneMessageToEachNodeOfANetwork() {
+    world.change(
+        ChangeSets.create(Kinds.NETWORK, Network.newBuilder().setId("net").build()).toBuilder());
+    takeOver(9);
+    var first = open("n1");
+    world.forgetSent();
+
+    for (var i = 1; i <= 9; i++) {
+      var task = Task.newBuilder().setId("t" + i).setServiceId("web").setNodeId("n" + i);
+      task.setSpecVersion(1).setDesiredState(TASK_STATE_RUNNING);
+      task.getStatusBuilder().setState(TASK_STATE_RUNNING);
+      task.addAttachmentsBuilder().setNetworkId("net").addAddresses("10.1.0.%d/16".formatted(i));
+      world.store.commit(ChangeSets.of(world.now, ChangeSets.create(task.build())));
+    }
+    world.sleep(Duration.ZERO);
+
+    assertThat(networkUpdates(first)).singleElement().asString().contains("10.1.0.1", "10.1.0.9");
   }
 
   // ---- The mesh

@@ -9,6 +9,7 @@ import io.grpc.Status;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -30,13 +31,15 @@ public final class ManagerSession {
   private final LongSupplier nanoTime;
   private final Consumer<DispatcherMessage> messages;
   private final BiConsumer<Status, Metadata> ended;
+  private final AtomicInteger waiting = new AtomicInteger();
   private volatile long heardAt;
   // Guarded by this.
   private @Nullable ClientCallStreamObserver<AgentMessage> out;
+  private boolean opened;
   private boolean over;
 
   /// @param manager returns the current channel to the session's manager; it changes with the
-  ///     node's certificate
+  ///   node's certificate
   /// @param messages receives the manager's messages; call [#taken] after each
   /// @param ended called once when the session has ended
   public ManagerSession(
@@ -60,12 +63,15 @@ public final class ManagerSession {
   public void open(AgentMessage hello) {
     // `beforeStart` has received the same stream.
     var _ = DispatcherGrpc.newStub(manager.get()).session(new Inbound());
-    send(hello);
+    synchronized (this) {
+      opened = true;
+      send(hello);
+    }
   }
 
-  /// Sends a message; drops it when the session is over.
+  /// Sends a message; drops it before the hello, and when the session is over.
   public synchronized void send(AgentMessage message) {
-    if (!over && out != null) {
+    if (opened && !over && out != null) {
       out.onNext(message);
     }
   }
@@ -77,6 +83,10 @@ public final class ManagerSession {
 
   /// Requests another message after one was handled.
   public synchronized void taken() {
+    // While the agent works off a backlog, the manager's later messages wait in the connection.
+    if (waiting.getAndDecrement() >= INBOUND_MAX) {
+      heardAt = nanoTime.getAsLong();
+    }
     if (!over && out != null) {
       out.request(1);
     }
@@ -134,6 +144,7 @@ public final class ManagerSession {
     @Override
     public void onNext(DispatcherMessage message) {
       heardAt = nanoTime.getAsLong();
+      waiting.incrementAndGet();
       messages.accept(message);
     }
 

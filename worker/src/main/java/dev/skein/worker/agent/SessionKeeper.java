@@ -153,9 +153,16 @@ final class SessionKeeper {
     }
   }
 
+  /// A status's own text includes the stack trace of its cause.
+  static String reason(Status status) {
+    var reason = String.valueOf(status.asException().getMessage());
+    var cause = status.getCause();
+    return cause == null || reason.equals(cause.getMessage()) ? reason : reason + ": " + cause;
+  }
+
   private void disconnected(Status status, @Nullable String leader) {
     if (isConnected()) {
-      LOG.info("the session with {} ended: {}", finder.next(), status);
+      LOG.info("the session with {} ended: {}", finder.next(), reason(status));
     } else {
       LOG.debug("{} took no session: {}", finder.next(), status);
     }

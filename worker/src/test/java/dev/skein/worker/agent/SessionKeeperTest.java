@@ -11,6 +11,7 @@ import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.stub.StreamObserver;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -59,6 +60,17 @@ final class SessionKeeperTest {
       channel.shutdownNow();
       server.shutdownNow();
     }
+  }
+
+  @Test
+  void theReasonForAnEndNamesItsCauseOnceAndWithoutAStackTrace() {
+    var status = Status.UNAVAILABLE.withDescription("no leader");
+
+    assertThat(SessionKeeper.reason(status)).isEqualTo("UNAVAILABLE: no leader");
+    assertThat(SessionKeeper.reason(status.withCause(status.asException())))
+        .isEqualTo("UNAVAILABLE: no leader");
+    assertThat(SessionKeeper.reason(status.withCause(new IOException("reset"))))
+        .isEqualTo("UNAVAILABLE: no leader: java.io.IOException: reset");
   }
 
   private final class Ending implements SessionKeeper.Listener {

@@ -34,16 +34,15 @@ public record ApiBench(DevNode leader, String image, Duration length) {
   private static final int SERVICES = 200;
   private static final int LISTINGS = 30;
 
-  /// A row, with its targets as multiples of the peer's speed.
-  private record Row(String name, boolean isRate, double atStart, double later) {}
+  private record Row(String name, boolean isRate) {}
 
   /// In the order of [#pass].
   private static final List<Row> ROWS =
       List.of(
-          new Row("create a service, ms", false, 1, 1),
-          new Row("updates a second, one client", true, 1, 1.5),
-          new Row("updates a second, 16 clients", true, 2, 4),
-          new Row("list 200 services, ms", false, 2, 2));
+          new Row("create a service, ms", false),
+          new Row("updates a second, one client", true),
+          new Row("updates a second, 16 clients", true),
+          new Row("list 200 services, ms", false));
 
   /// Prints each row with Skein's speed as a multiple of the peer's.
   public static void main(String[] args) throws Exception {
@@ -68,15 +67,14 @@ public record ApiBench(DevNode leader, String image, Duration length) {
           row.name,
           columns.formatted(
               "%.1f; %.1f".formatted(first, second),
-              compare(row, skein.getFirst()[i], best, row.atStart),
-              compare(row, skein.getLast()[i], best, row.later)));
+              compare(row, skein.getFirst()[i], best),
+              compare(row, skein.getLast()[i], best)));
     }
   }
 
-  private static String compare(Row row, double own, double peer, double target) {
+  private static String compare(Row row, double own, double peer) {
     var speed = row.isRate ? own / peer : peer / own;
-    return "%.1f, %.2f x (%.1f x %s)"
-        .formatted(own, speed, target, speed >= target ? "met" : "missed");
+    return "%.1f, %.2f x".formatted(own, speed);
   }
 
   private static List<double[]> run(Path launcher, Duration length, Duration pause)

@@ -55,6 +55,8 @@ discard() { rm -rf package next.deb current current.deb shelved.deb "$home.next"
 # daemon.yaml: dpkg would later take the owner's for unchanged, and replace it.
 repack() (
   umask 022
+  # dpkg-deb would put a copy of all files into /tmp, which is in memory since Debian 13.
+  export TMPDIR="$PWD"
   mkdir -p current/DEBIAN || exit
   dpkg-query -L skein | while read -r file; do [ -d "$file" ] || [ ! -e "$file" ] || echo ".$file"; done |
     tar -cf current/files.tar -C / -T - && tar -xf current/files.tar -C current && rm current/files.tar || exit

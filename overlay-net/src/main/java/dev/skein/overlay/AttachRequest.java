@@ -13,12 +13,12 @@ import org.jspecify.annotations.Nullable;
 /// @param networks its addresses in overlay networks; only with `OVERLAY` and `BRIDGE`
 /// @param ports as the managers assigned them; `PORT` is the first
 /// @param keepTargets with `HOST`: whether to keep free target ports, because the program may
-///     listen
-///     on them regardless of its variables
+///   listen on them regardless of its variables
 /// @param dnsServers answer for names outside the cluster; empty for the node's name servers
 /// @param bridges its links to the node's own bridge networks, without their names
 /// @param linkLocal with `BRIDGE`: further addresses, each accepted by `Uplinks.isLinkLocal`
-/// @param guest for a virtual machine, without its cards; else null
+/// @param guest for a virtual machine, with only the networks and MAC addresses of its cards; else
+///   null
 public record AttachRequest(
     String id,
     Mode mode,

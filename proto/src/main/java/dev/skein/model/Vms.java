@@ -135,6 +135,12 @@ public final class Vms {
         : given;
   }
 
+  /// The MAC address of a card behind its task's router, unless the machine has one of its own. All
+  /// machines share these addresses.
+  public static String routedMac(int card) {
+    return "52:54:00:53:4b:%02x".formatted(card);
+  }
+
   /// Whether the text is one public key.
   public static boolean isSshKey(String line) {
     return line.length() <= SSH_KEY_CHARACTERS && SSH_KEY.matcher(line).matches();

@@ -55,7 +55,15 @@ final class GuestLinks {
           .setGateway(PRIVATE_GATEWAY);
     }
     for (var i = 0; i < guest.getCardsCount(); i++) {
-      guest.getCardsBuilder(i).setTap(TAP + i).setMac("52:54:00:53:4b:%02x".formatted(i));
+      var network =
+          i < task.getLinksCount() ? task.getLinks(i).getNetwork().getId() : Networks.BRIDGE;
+      var mac =
+          task.getGuest().getCardsList().stream()
+              .filter(asked -> asked.getNetworkId().equals(network))
+              .map(GuestCard::getMac)
+              .findFirst()
+              .orElse(Vms.routedMac(i));
+      guest.getCardsBuilder(i).setTap(TAP + i).setNetworkId(network).setMac(mac);
     }
     if (guest.getSearchDomainsCount() == 0 && Files.isReadable(node.resolverFile())) {
       for (var line : Files.readAllLines(node.resolverFile(), StandardCharsets.ISO_8859_1)) {

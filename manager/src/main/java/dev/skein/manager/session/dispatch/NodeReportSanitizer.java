@@ -329,6 +329,9 @@ record NodeReportSanitizer(ReportSanitizer intake) {
       return status;
     }
     var older = status.toBuilder().clearRouteProbes();
+    if (older.hasVm()) {
+      older.getVmBuilder().clearUuid().clearCards();
+    }
     if (level >= Feature.FEATURE_MACHINES_VALUE) {
       return older.build();
     }

@@ -4,6 +4,7 @@ import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.ImageName;
 import dev.skein.model.Mounts;
 import dev.skein.proto.v1.KeptDisk;
+import dev.skein.proto.v1.VmCard;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.proto.v1.VmStatus;
 import dev.skein.proto.v1.VmSupport;
@@ -17,6 +18,7 @@ public final class VmReportSanitizer {
   private static final int NAME_CHARS = 64;
   private static final int MACHINE_TYPES = 128;
   private static final int CPU_MODELS = 256;
+  private static final int CARDS = 32;
   private static final int DISKS_BYTES = 64 << 10;
 
   private VmReportSanitizer() {}
@@ -61,6 +63,9 @@ public final class VmReportSanitizer {
     var hardware = told.getHardware();
     return VmStatus.newBuilder()
         .setAccelerator(known(told.getAccelerator()))
+        .setUuid(intake.line("UUID", told.getUuid(), NAME_CHARS))
+        .addAllCards(
+            told.getCardsList().stream().limit(CARDS).map(card -> card(intake, card)).toList())
         .setHardware(
             VmSpec.newBuilder()
                 .setCpus((int) intake.amount("CPUs", hardware.getCpus()))
@@ -70,6 +75,13 @@ public final class VmReportSanitizer {
                 .setNetworkCard(known(hardware.getNetworkCard()))
                 .setMachineType(name(intake, hardware.getMachineType()))
                 .setCpuModel(name(intake, hardware.getCpuModel())))
+        .build();
+  }
+
+  private static VmCard card(ReportSanitizer intake, VmCard told) {
+    return VmCard.newBuilder()
+        .setNetworkId(intake.line("network", told.getNetworkId(), NAME_CHARS))
+        .setMacAddress(intake.line("MAC address", told.getMacAddress(), NAME_CHARS))
         .build();
   }
 

@@ -54,6 +54,7 @@ public final class VolumeStore {
   private final KeyedLock busy = new KeyedLock();
   private final VolumeGuard guard;
   private final DiscardedDisks disks;
+  private final CheckpointStore checkpoints;
   private volatile Runnable setAside = () -> {};
   private final Set<String> starting = ConcurrentHashMap.newKeySet();
   private @Nullable Map<String, Set<String>> held;
@@ -69,6 +70,11 @@ public final class VolumeStore {
     this.clock = clock;
     guard = new VolumeGuard(root);
     disks = new DiscardedDisks(this, clock);
+    checkpoints = new CheckpointStore(root, () -> setAside.run());
+  }
+
+  public CheckpointStore checkpoints() {
+    return checkpoints;
   }
 
   public DiscardedDisks disks() {

@@ -1,0 +1,152 @@
+package dev.skein.worker.volume.store;
+
+import dev.skein.host.file.ChecksummedFile;
+import dev.skein.model.Mounts;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.VolumeCheckpoint;
+import dev.skein.proto.v1.VolumeJob;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// The node's checkpoints. Each is a directory `.checkpoints/JOB`, with `NAME/_data` for each of
+/// its volumes. Its file `.kept` describes it, and is written last and deleted first. Thread-safe;
+/// calls block.
+public final class CheckpointStore {
+  static final String AREA = ".checkpoints";
+  static final int PER_VOLUME_MAX = 32;
+  static final int PER_NODE_MAX = 1000;
+
+  private final Path area;
+  private final DurableChanges disk = new DurableChanges();
+  private final InactiveCopies spares;
+  private final Runnable wakeSweeper;
+  private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+
+  /// Has a checkpoint's id once for each of its readers.
+  private final List<String> read = new ArrayList<>();
+
+  CheckpointStore(Path root, Runnable wakeSweeper) {
+    area = root.resolve(AREA);
+    spares = new InactiveCopies(root, disk);
+    this.wakeSweeper = wakeSweeper;
+  }
+
+  /// Adds a listener that hears, on any thread, that a complete or incomplete checkpoint has gone.
+  /// The listener must not block.
+  public void onGone(Runnable listener) {
+    listeners.add(listener);
+  }
+
+  /// Returns whether the node has this checkpoint, or a job has begun to take it.
+  public boolean has(String id) {
+    return Mounts.isName(id) && Files.exists(area.resolve(id));
+  }
+
+  /// Returns the checkpoint with this id, if it is complete.
+  public Optional<VolumeCheckpoint> find(String id) {
+    try {
+      return has(id)
+          ? Optional.of(VolumeCheckpoint.parseFrom(ChecksummedFile.read(description(id))))
+          : Optional.empty();
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  public List<VolumeCheckpoint> list() throws IOException {
+    return VolumeStore.entries(area).stream().flatMap(id -> find(id).stream()).toList();
+  }
+
+  private Path description(String id) {
+    return area.resolve(id).resolve(InactiveCopies.KEPT);
+  }
+
+  /// Returns an empty directory for the job's checkpoint. Throws if a limit allows no further one.
+  public Path begin(VolumeJob job) throws IOException {
+    Mounts.checkName(job.getId());
+    var all = list();
+    for (var name : job.getVolumesList()) {
+      var own = all.stream().filter(each -> each.getVolumesList().contains(name)).toList();
+      if (own.size() >= PER_VOLUME_MAX || all.size() >= PER_NODE_MAX) {
+        throw new IOException(
+            "volume %s has %d checkpoints and its node %d, and the limits are %d and %d: delete some with \"skein volume discard\""
+                .formatted(name, own.size(), all.size(), PER_VOLUME_MAX, PER_NODE_MAX));
+      }
+    }
+    var directory = area.resolve(job.getId());
+    spares.delete(directory);
+    disk.makeDirectory(directory);
+    return directory;
+  }
+
+  /// Writes a begun checkpoint to the disk, and lists it.
+  public void complete(VolumeCheckpoint checkpoint) throws IOException {
+    disk.syncTree(area.resolve(checkpoint.getId()));
+    disk.write(description(checkpoint.getId()), checkpoint.toByteArray());
+  }
+
+  /// A checkpoint that neither expires nor can be discarded until this is closed.
+  ///
+  /// @param directory has `NAME/_data` for each volume
+  public record Reading(VolumeCheckpoint checkpoint, Path directory, Runnable end)
+      implements AutoCloseable {
+    @Override
+    public void close() {
+      end.run();
+    }
+  }
+
+  /// Throws if the node has no such checkpoint.
+  public synchronized Reading open(String id) throws IOException {
+    var gone = "checkpoint %.12s has expired or was discarded".formatted(id);
+    var checkpoint = find(id).orElseThrow(() -> new IOException(gone));
+    read.add(id);
+    return new Reading(checkpoint, area.resolve(id), () -> endReading(id));
+  }
+
+  private void endReading(String id) {
+    synchronized (this) {
+      read.remove(id);
+    }
+    wakeSweeper.run();
+  }
+
+  /// Deletes a checkpoint, complete or not, unless it is being read. Returns whether it is gone.
+  public boolean delete(String id) throws IOException {
+    synchronized (this) {
+      if (read.contains(id) || !has(id)) {
+        return !has(id);
+      }
+      Files.deleteIfExists(description(id));
+    }
+    spares.delete(area.resolve(id));
+    listeners.forEach(Runnable::run);
+    return true;
+  }
+
+  /// Deletes the expired checkpoints and the incomplete ones.
+  ///
+  /// @param gone see [InactiveCopies#sweep]
+  /// @return when to call this again; null if no checkpoint will expire
+  public @Nullable Instant sweep(Instant now, Predicate<String> gone) throws IOException {
+    Instant next = null;
+    for (var id : VolumeStore.entries(area).stream().filter(gone).toList()) {
+      // A checkpoint whose description can't be read stays.
+      var end = find(id).map(found -> Times.instant(found.getExpiresAt())).orElse(null);
+      if (Files.notExists(description(id)) || (end != null && !now.isBefore(end))) {
+        delete(id);
+      } else {
+        next = Times.earlier(next, end);
+      }
+    }
+    return next;
+  }
+}

@@ -515,6 +515,8 @@ public final class ServiceOptions {
               .flag("machine-type", "QEMU's machine type, for example pc-q35-7.2"),
           row(VM, "CPUModel", TEXT, "x-skein.vm.cpu_model", "CPU Model")
               .flag("cpu-model", "QEMU's CPU model, for example Nehalem"),
+          row(VM, "BootCDROM", SWITCH, "x-skein.vm.boot_cdrom", "Boot CD-ROM")
+              .flag("boot-cdrom", "Boot a virtual machine's first disc before its disk"),
           row(VM, "SSHKeys", VmOptionTypes.SSH_KEYS, "x-skein.vm.ssh_keys", "SSH Key")
               .flag("ssh-key", "Public keys that may log in to a virtual machine")
               .addAndRemove("Add public keys", "Remove keys by their file or comment"),

@@ -31,18 +31,23 @@ public record ImageImporter(
   private static final long UNPACKED_BYTES_MAX = BlobStore.UPLOAD_BYTES_MAX;
 
   /// The user and group of KubeVirt's QEMU.
-  private static final int OWNER = 107;
+  static final int OWNER = 107;
 
   /// An imported image.
   ///
   /// @param image can be read until the workspace is closed
   /// @param advice how to run it
-  public record Result(PackedImage image, List<String> advice) {}
+  /// @param companions further images, which have their tags
+  public record Result(PackedImage image, List<String> advice, List<PackedImage> companions) {
+    Result(PackedImage image, List<String> advice) {
+      this(image, advice, List.of());
+    }
+  }
 
   /// Reads a file, and makes an image of it.
   ///
   /// @param file null for standard input
-  /// @param format `raw`, `rootfs`, or null to go by the content
+  /// @param format `raw`, `iso`, `rootfs`, or null to go by the content
   public Result read(@Nullable Path file, @Nullable String format) throws IOException {
     var real = file != null && Files.isRegularFile(file) ? file.toRealPath() : null;
     var input =
@@ -58,6 +63,7 @@ public record ImageImporter(
       return switch (format) {
         case null -> recognized(input, folder);
         case "raw" -> bare(input, DiskFormat.RAW, folder);
+        case "iso" -> disc(new DiscImage(input));
         default -> files(input, "", false);
       };
     } catch (IllegalArgumentException e) {
@@ -81,6 +87,15 @@ public record ImageImporter(
           : files(input, survey.root(), survey.isLxc());
     }
     var format = DiskFormat.of(input);
+    var disc = new DiscImage(input);
+    if ((format == null || format == DiskFormat.RAW) && disc.isDisc()) {
+      if (disc.isCutOff()) {
+        throw input.refusal("it is cut off before its end: --format iso takes it as it is");
+      } else if (format != null) {
+        activity.say(input.name() + ": taking it as a disc; --format raw takes it as a disk");
+      }
+      return disc(disc);
+    }
     if (format != null) {
       if (format == DiskFormat.RAW
           && DiskFormat.sectorsInUse(input.read(0, DiskFormat.HEAD_BYTES))
@@ -100,8 +115,8 @@ public record ImageImporter(
     throw input.refusal(
         DiskFormat.has(block, 0, "VMA\0")
             ? "it is a VMA: unpack it with \"vma extract\", and import its disk"
-            : "it is no tar file, OVF or disk of a known format. A raw disk without a partition"
-                + " table needs --format raw");
+            : "it is no tar file, OVF, ISO or disk of a known format. A raw disk without a"
+                + " partition table needs --format raw");
   }
 
   /// @param root the archive's directory that has the root file system
@@ -126,6 +141,37 @@ public record ImageImporter(
     return new Result(
         settings.of(List.of(hashed(layer::open, layer.size())), Map.of()),
         isLxc ? advice : List.of());
+  }
+
+  private Result disc(DiscImage disc) throws IOException {
+    var file = disc.file();
+    var layer = ArchiveWriter.around(file.file(), Vms.BOOT_DIRECTORY + "/disc.iso", OWNER);
+    var hardware =
+        UsageException.unless(() -> Vms.filled(VmSpec.getDefaultInstance(), settings.labels()));
+    var image = settings.of(List.of(hashed(layer, file.size())), Vms.labels(hardware));
+    if (!disc.isBootable()) {
+      var advice = "The disc does not boot. Give it to a virtual machine with: --cdrom ";
+      return new Result(image, List.of(advice + name.familiar()));
+    }
+    var empty = new ImageName(name.host(), name.repository(), DiscImage.EMPTY_TAG, "");
+    if (empty.equals(name)) {
+      throw file.refusal("the tag " + empty.tag() + " is that of the empty disk: choose another");
+    }
+    var advice =
+        List.of(
+            empty.familiar() + " is an empty disk to install on.",
+            "An installer without virtio drivers, as of Windows, needs --disk-bus sata"
+                + " --network-card e1000.",
+            "Install with: skein service create --name %1$s --vm --memory 2g%2$s --keep-disk %1$s,size=20g --cdrom %3$s %4$s"
+                .formatted(
+                    service(),
+                    disc.needsUefi() ? " --firmware uefi" : "",
+                    name.familiar(),
+                    empty.familiar()),
+            "Open its screen in \"skein dashboard\". Afterwards: skein service update --eject "
+                + service());
+    return new Result(
+        image, advice, List.of(DiscImage.emptyDisk(scratch).withTags(List.of(empty.familiar()))));
   }
 
   private Result bare(FileSlice disk, DiskFormat format, OvfPackage folder) throws IOException {

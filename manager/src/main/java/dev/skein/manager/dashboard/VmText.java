@@ -1,5 +1,6 @@
 package dev.skein.manager.dashboard;
 
+import dev.skein.model.Discs;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.MountSpec;
@@ -51,7 +52,9 @@ final class VmText {
             .findAny()
             .orElse("The image, whose changes end with the task");
     var further = mounts.stream().filter(mount -> mount.getTarget().startsWith(Vms.DISK_TARGET));
-    return Stream.concat(Stream.of(image), further.map(VmText::disk));
+    var discs =
+        Discs.of(task).stream().map(disc -> "CD-ROM: " + disc.getSource().replaceFirst("@.*", ""));
+    return Stream.concat(Stream.concat(Stream.of(image), further.map(VmText::disk)), discs);
   }
 
   private static String disk(MountSpec mount) {

@@ -1,6 +1,7 @@
 package dev.skein.worker.vm;
 
 import dev.skein.host.process.Signal;
+import dev.skein.model.Discs;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.MountSpec;
@@ -27,6 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /// A VM that has its image and its directory, and can be launched once. For one thread.
@@ -41,17 +43,19 @@ final class PreparedVm {
   private final List<ImageDisks.Base> bases;
   private final Map<MountSpec, VmDiskFiles.Place> places = new LinkedHashMap<>();
 
+  /// By the numbers of their drives.
+  private final Map<Integer, ImageDisks.Base> discs = new TreeMap<>();
+
   /// Finds the files of a mount.
   interface Volumes {
     VmDiskFiles.Place place(MountSpec mount) throws IOException, RuntimeRejection;
   }
 
-  /// @param layers the image's files, the highest first
   PreparedVm(
       TaskSpec spec,
       VmDirectory directory,
       VmImages.Image image,
-      List<Path> layers,
+      VmImages.Held held,
       VmSupport node,
       Volumes volumes)
       throws IOException, RuntimeRejection {
@@ -60,8 +64,13 @@ final class PreparedVm {
     this.image = image;
     this.node = node;
     options = Objects.requireNonNull(spec.container(), "a machine has an image");
-    bases = ImageDisks.find(image.name(), layers);
+    bases = ImageDisks.find(image.name(), held.layers());
     for (var mount : options.spec().getMountsList()) {
+      if (Discs.isDisc(mount)) {
+        var layers = held.discs().getOrDefault(mount.getSource(), held.layers());
+        discs.put(Discs.drive(mount), ImageDisks.find(mount.getSource(), layers).getFirst());
+        continue;
+      }
       if (mount.getType() != MountType.MOUNT_TYPE_VOLUME
           || mount.getVolumeOptions().getDriverConfig().getOptionsCount() > 0
           || !(Vms.isKept(mount) || mount.getTarget().startsWith(Vms.DISK_TARGET))) {
@@ -116,6 +125,7 @@ final class PreparedVm {
     for (var drive : files.drives()) {
       command.drive(drive);
     }
+    command.discs(discs);
     if (files.isGrowing()) {
       command.deferDevices();
     }

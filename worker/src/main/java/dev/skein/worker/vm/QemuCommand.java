@@ -12,6 +12,7 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /// The arguments of `jail.sh` and of QEMU for one VM. The same hardware and disks give the same
@@ -184,6 +185,37 @@ final class QemuCommand {
       device(model + ",id=" + id);
     }
     return id;
+  }
+
+  /// Adds CD-ROM drives, after the disks. They are on the chipset's own controller, which is SATA
+  /// or IDE, so they need no driver and move no other device.
+  void discs(Map<Integer, ImageDisks.Base> discs) throws RuntimeRejection {
+    // The disk has the boot index 1, so an empty one falls through to the discs.
+    var next = 2;
+    var isFirst = hardware.getBootCdrom();
+    for (var disc : discs.entrySet()) {
+      var name = "cdrom" + disc.getKey();
+      blockdev(node(name, disc.getValue().header().format(), disc.getValue().file(), true));
+      var place =
+          hardware.getMachineType().startsWith(VmHardware.Q35)
+              ? "bus=ide." + disc.getKey()
+              : freeIdePlace();
+      device(
+          "ide-cd,%1$s,id=%2$s-device,drive=%2$s,bootindex=%3$d"
+              .formatted(place, name, isFirst ? 0 : next++));
+      isFirst = false;
+    }
+  }
+
+  private String freeIdePlace() throws RuntimeRejection {
+    for (var index = Vms.IDE_DISKS_MAX; index >= 0; index--) {
+      var place = "bus=ide.%d,unit=%d".formatted(index / 2, index % 2);
+      if (qemu.stream().noneMatch(word -> word.startsWith("ide-") && word.contains(place))) {
+        return place;
+      }
+    }
+    throw new RuntimeRejection(
+        "the bus ide has four places for disks, discs and cloud-init's disk: leave a disc out");
   }
 
   void network(List<GuestCard> taps) {

@@ -7,6 +7,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
+import dev.skein.model.Discs;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
@@ -158,7 +159,7 @@ public final class VmRuntime implements TaskRuntime {
   public FetchedVm fetch(String taskId, List<String> names, Consumer<String> progress)
       throws IOException {
     var node = support(true);
-    return new FetchedVm(images.fetch(taskId, names.getFirst(), progress), node);
+    return new FetchedVm(images.fetch(taskId, names, progress), node);
   }
 
   /// A VM whose image is here.
@@ -317,7 +318,7 @@ public final class VmRuntime implements TaskRuntime {
   public RunningTask admit(String taskId) throws IOException, RuntimeRejection {
     var vm = vm(taskId);
     var options = vm.spec().container();
-    for (var mount : options == null ? List.<MountSpec>of() : options.spec().getMountsList()) {
+    for (var mount : options == null ? List.<MountSpec>of() : Discs.others(options.spec())) {
       volumes.acquire(taskId, mount);
     }
     Files.deleteIfExists(directory(taskId).arriving());

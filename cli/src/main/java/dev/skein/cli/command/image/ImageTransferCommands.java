@@ -53,7 +53,7 @@ final class ImageTransferCommands {
   static Leaf importFiles() {
     return Leaf.of(
             "[OPTIONS] FILE|- NAME[:TAG]",
-            "Make an image of a root file system in a tar file, of an OVA or OVF, or of a disk"
+            "Make an image of a root file system in a tar file, of an OVA, OVF or ISO, or of a disk"
                 + " (qcow2, vmdk, vdi, vhd, vhdx or raw). On a manager it becomes the cluster's.")
         .flags(
             Flag.list(
@@ -62,6 +62,7 @@ final class ImageTransferCommands {
                 "format",
                 "Take the file as this, whatever its content looks like",
                 "raw",
+                "iso",
                 "rootfs"),
             Flag.string("platform", "string", "The image's platform").byDefault("the daemon's"),
             QUIET)

@@ -129,7 +129,7 @@ public final class ImageTransfers {
   ///
   /// @param file null for standard input
   /// @param platform null for the daemon's
-  /// @param format `raw`, `rootfs`, or null to go by the file's content
+  /// @param format `raw`, `iso`, `rootfs`, or null to go by the file's content
   public void importFiles(
       @Nullable Path file,
       ImageName name,
@@ -149,6 +149,9 @@ public final class ImageTransfers {
           new ImportWorkspace(workspace, cache.scratch(), context.environment(), activity);
       var result = new ImageImporter(scratch, activity, settings, name).read(file, format);
       send(result.image().withTags(List.of(name.familiar())), isManager);
+      for (var companion : result.companions()) {
+        send(companion, isManager);
+      }
       context.println(result.image().top().digest());
       result.advice().forEach(activity::say);
     } finally {

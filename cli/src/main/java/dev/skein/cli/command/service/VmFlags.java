@@ -15,6 +15,7 @@ import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.option.SpecPart;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.cli.value.VmValues;
+import dev.skein.model.Discs;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.VmSpec;
@@ -40,6 +41,10 @@ final class VmFlags {
                   + " source=VOLUME,size=SIZE[,name=NAME][,readonly]")
           .reading(VmValues::disk);
 
+  private static final Flag CDROM =
+      Flag.list(
+          "cdrom", "image", "Give a virtual machine a disc; in an update, in place of its discs");
+
   /// What containers have in place of an option.
   private static final Map<String, String> EQUIVALENTS =
       Map.of(
@@ -54,11 +59,12 @@ final class VmFlags {
   private VmFlags() {}
 
   static List<Flag> create() {
-    return List.of(KEEP_DISK, DISK);
+    return List.of(KEEP_DISK, DISK, CDROM);
   }
 
   static List<Flag> update() {
-    List<Flag> flags = new ArrayList<>(List.of(KEEP_DISK));
+    List<Flag> flags = new ArrayList<>(List.of(KEEP_DISK, CDROM));
+    flags.add(Flag.bool("eject", "Remove the discs with their drives, and end --boot-cdrom"));
     flags.add(Flag.bool("keep-disk-rm", "Stop using the kept disk; its volume stays"));
     flags.addAll(
         ServiceOption.addAndRemove(
@@ -73,6 +79,9 @@ final class VmFlags {
   static void apply(JsonObject spec, Arguments arguments) {
     if (TemplateRuntime.of(Json.object(spec, "TaskTemplate")) == RuntimeKind.VM) {
       JsonObject vm = Json.make(spec, "TaskTemplate.VM");
+      if (arguments.is("eject")) {
+        vm.remove("BootCDROM");
+      }
       ServiceOptions.VM_OPTIONS.edit(spec, arguments);
       // User data is the user's own text, whatever it says.
       JsonElement auto = Json.of(ServiceOptions.AUTO);
@@ -88,6 +97,7 @@ final class VmFlags {
     }
     JsonArray mounts = Json.array(spec, SpecPart.CONTAINER.path("Mounts"));
     disks(mounts.asList(), arguments);
+    discs(mounts.asList(), arguments);
     if (!mounts.isEmpty()) {
       Json.set(spec, SpecPart.CONTAINER.path("Mounts"), mounts);
     }
@@ -128,6 +138,18 @@ final class VmFlags {
       for (JsonObject disk : arguments.all(flag, JsonObject.class)) {
         ListOptionEditor.put(mounts, disk, VmFlags::target);
       }
+    }
+  }
+
+  private static void discs(List<JsonElement> mounts, Arguments arguments) {
+    List<String> images = arguments.texts("cdrom");
+    if ((arguments.is("eject") || !images.isEmpty())
+        && !mounts.removeIf(mount -> target(mount).startsWith(Discs.TARGET))
+        && images.isEmpty()) {
+      arguments.warn("--eject removes nothing: the service has no disc");
+    }
+    for (int drive = 0; drive < images.size(); drive++) {
+      mounts.add(ProtoJson.toJson(Discs.mount(drive, images.get(drive))));
     }
   }
 

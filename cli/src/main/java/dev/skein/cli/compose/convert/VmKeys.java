@@ -4,6 +4,7 @@ import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.value.VmValues;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
+import dev.skein.model.Discs;
 import dev.skein.model.Quantity;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
@@ -26,7 +27,7 @@ record VmKeys(StackMounts mounts) {
       return;
     }
     var keys = new ArrayList<>(OptionKeys.names(KEY));
-    keys.addAll(keys.indexOf("pci_devices"), List.of("keep_disk", "disks"));
+    keys.addAll(keys.indexOf("pci_devices"), List.of("keep_disk", "disks", "cdroms"));
     for (var setting : given.allowing(keys).entries()) {
       // Each key is checked alone, so that an error has its line.
       var part = OptionKeys.read(service, KEY + "." + setting.name());
@@ -43,6 +44,10 @@ record VmKeys(StackMounts mounts) {
       var name = each.get("name").textOr(VmValues.diskName(each.get("source").text()));
       disk.setTarget(Vms.DISK_TARGET + name).setReadOnly(each.get("read_only").isTrue());
       container.addMounts(checked(each, disk));
+    }
+    var drive = 0;
+    for (var each : given.get("cdroms").items()) {
+      container.addMounts(Discs.mount(drive++, each.text()));
     }
   }
 

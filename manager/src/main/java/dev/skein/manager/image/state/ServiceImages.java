@@ -3,6 +3,7 @@ package dev.skein.manager.image.state;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.Discs;
 import dev.skein.model.ImageName;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskImages;
@@ -10,7 +11,6 @@ import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.ImageNames;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
@@ -103,10 +103,12 @@ public final class ServiceImages {
             .map(service -> service.getSpec().getTaskTemplate()));
   }
 
+  /// An ejected disc does not count: it is large, and has done its work.
   static Stream<ImageName> images(Service service) {
-    var specs = Stream.of(service.getSpec(), service.getPreviousSpec());
+    var previous = Stream.of(service.getPreviousSpec().getTaskTemplate());
     var revisions = service.getRevisionsList().stream().map(SpecRevision::getTask);
-    return images(Stream.concat(specs.map(ServiceSpec::getTaskTemplate), revisions));
+    var earlier = Stream.concat(previous, revisions).map(Discs::ejected);
+    return images(Stream.concat(Stream.of(service.getSpec().getTaskTemplate()), earlier));
   }
 
   /// Includes the images of mounts and seeds.

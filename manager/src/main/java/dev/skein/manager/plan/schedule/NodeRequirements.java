@@ -4,6 +4,7 @@ import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.ContainerSettingRules;
 import dev.skein.model.Defaults;
+import dev.skein.model.Discs;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
@@ -99,7 +100,9 @@ public record NodeRequirements(
         placement,
         Math.max(
             featureLevel,
-            Vms.keepsRoot(task.getContainerSpec()) ? Feature.FEATURE_PROJECTS_VALUE : 0),
+            Vms.keepsRoot(task.getContainerSpec()) || !Discs.of(task).isEmpty()
+                ? Feature.FEATURE_PROJECTS_VALUE
+                : 0),
         task);
   }
 

@@ -21,6 +21,7 @@ import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.tunnel.admission.TunnelRules;
+import dev.skein.manager.vm.admission.DiscRules;
 import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
@@ -152,6 +153,8 @@ public final class ServiceAdmission {
       PlacementRules.checkChange(
           service.getSpec().getTaskTemplate().getPlacement(),
           spec.getTaskTemplate().getPlacement());
+    } else {
+      DiscRules.checkRollback(state, service.getSpec().getTaskTemplate(), spec.getTaskTemplate());
     }
     checkReplicas(service.getSpec(), spec);
     checkPublishedPorts(state, service.getId(), spec);

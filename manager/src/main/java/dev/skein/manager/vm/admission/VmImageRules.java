@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 public final class VmImageRules {
   private VmImageRules() {}
 
-  /// Returns the spec with the hardware that its image names. The record always has the memory, so
-  /// that the guest gets what the scheduler has reserved.
+  /// Returns the spec with the hardware that its image names, and with its discs' digests. The
+  /// record always has the memory, so that the guest gets what the scheduler has reserved.
   public static ServiceSpec filled(ClusterState state, ServiceSpec before, ServiceSpec spec) {
     if (!Vms.isVm(spec.getTaskTemplate())) {
       return spec;
@@ -41,6 +41,7 @@ public final class VmImageRules {
     }
     var filled = spec.toBuilder();
     filled.getTaskTemplateBuilder().getVmBuilder().clearImageLabels().putAllImageLabels(labels);
+    DiscRules.pin(state, filled.getTaskTemplateBuilder());
     return filled.build();
   }
 
@@ -54,6 +55,7 @@ public final class VmImageRules {
       warnings.add("cloud-init ignores the user data: begin it with #cloud-config or #!");
     }
     checkKept(state, before, spec);
+    DiscRules.checkLevel(state, task);
     if (image(before).equals(image(spec))) {
       return;
     }

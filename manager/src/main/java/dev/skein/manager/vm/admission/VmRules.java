@@ -6,6 +6,7 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.model.Defaults;
+import dev.skein.model.Discs;
 import dev.skein.model.Mode;
 import dev.skein.model.Mounts;
 import dev.skein.model.Networks;
@@ -75,6 +76,7 @@ public final class VmRules {
     }
     check(task.getVm());
     checkDisks(spec);
+    DiscRules.check(task);
     var limit = task.getResources().getLimits().getMemoryBytes();
     var memory = Vms.hardware(task).getMemoryBytes();
     // The overhead is the emulator's code cache, and the page tables: 1/256 of the guest's memory.
@@ -146,7 +148,7 @@ public final class VmRules {
   }
 
   private static void checkDisks(ServiceSpec spec) throws Rejection {
-    var mounts = spec.getTaskTemplate().getContainerSpec().getMountsList();
+    var mounts = Discs.others(spec.getTaskTemplate().getContainerSpec());
     SpecLimits.checkCount(mounts.size(), "disks", Vms.DISKS_MAX);
     var bus = Vms.hardware(spec.getTaskTemplate()).getDiskBus();
     if ((bus == DiskBus.DISK_BUS_IDE || bus == DiskBus.DISK_BUS_SATA)
@@ -171,8 +173,10 @@ public final class VmRules {
     }
     try {
       for (var mount : TemplateExpander.sampleMounts(spec)) {
-        Mounts.checkVolume(mount);
-        SpecLimits.checkLabels("volume", mount.getVolumeOptions().getLabelsMap());
+        if (!Discs.isDisc(mount)) {
+          Mounts.checkVolume(mount);
+          SpecLimits.checkLabels("volume", mount.getVolumeOptions().getLabelsMap());
+        }
       }
     } catch (IllegalArgumentException wrong) {
       throw invalid("ContainerSpec: %s", String.valueOf(wrong.getMessage()));

@@ -8,6 +8,7 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.Discs;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
@@ -105,8 +106,11 @@ public final class MigrationRules {
     if (spec.getVm().getArgumentsCount() > 0) {
       return "it has further arguments of QEMU, whose effect Skein does not know";
     }
+    if (Discs.of(spec).stream().anyMatch(disc -> !disc.getSource().contains("@"))) {
+      return "it has a disc without a digest, which may differ on another node: eject it first";
+    }
     var local = VolumeLocator.volumesOf(spec);
-    for (var mount : spec.getContainerSpec().getMountsList()) {
+    for (var mount : Discs.others(spec.getContainerSpec())) {
       if (!local.contains(mount.getSource())) {
         return "its disk %s is no named volume of its node, or has driver options"
             .formatted(mount.getTarget());

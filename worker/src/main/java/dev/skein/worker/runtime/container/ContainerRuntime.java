@@ -176,10 +176,6 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     return leftovers;
   }
 
-  RegistryAuth login(String taskId) {
-    return logins.apply(taskId);
-  }
-
   public RegistryConfig registries() {
     return registries;
   }
@@ -218,6 +214,17 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
   @Override
   public Fetched fetch(String taskId, List<String> names, Consumer<String> progress)
       throws IOException {
+    var fetched = fetchAll(taskId, names, progress);
+    var own = Objects.requireNonNull(fetched.get(names.getFirst()));
+    return spec -> {
+      var container = prepare(OciSpec.merge(spec, own), own, fetched);
+      return given -> start(container, given, List.of());
+    };
+  }
+
+  /// The images by their names, of which the first is the task's own.
+  Map<String, UnpackedImage> fetchAll(String taskId, List<String> names, Consumer<String> progress)
+      throws IOException {
     var home = ImageName.parse(names.getFirst()).host();
     var fetched = new HashMap<String, UnpackedImage>();
     for (var name : names) {
@@ -227,11 +234,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
           new ImageStore.Waiter(() -> atHome ? logins.apply(taskId) : RegistryAuths.NONE, progress);
       fetched.put(name, images().get(name, waiter));
     }
-    var own = Objects.requireNonNull(fetched.get(names.getFirst()));
-    return spec -> {
-      var container = prepare(OciSpec.merge(spec, own), own, fetched);
-      return given -> start(container, given, List.of());
-    };
+    return fetched;
   }
 
   /// A container that has its files and can start.
@@ -374,7 +377,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
   }
 
   /// A name that no daemon has given before.
-  private String unique(String prefix) {
+  String unique(String prefix) {
     return prefix + "-" + services.clock().millis() + "-" + named.incrementAndGet();
   }
 

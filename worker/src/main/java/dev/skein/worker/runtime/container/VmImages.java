@@ -1,19 +1,18 @@
 package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
-import dev.skein.worker.image.store.ImageStore;
 import dev.skein.worker.volume.store.BaseImageRecord;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
-/// Lends the node's images to virtual machines. containerd knows a VM as a container that is
-/// never started, so its image counts as used and its files are not collected. Thread-safe; calls
-/// block.
+/// Lends the node's images to virtual machines. containerd knows a VM as a container that is never
+/// started, so its image counts as used and its files are not collected. Thread-safe; calls block.
 public final class VmImages {
   private final ContainerRuntime runtime;
 
@@ -21,7 +20,14 @@ public final class VmImages {
   ///
   /// @param name its full name, with its digest
   /// @param snapshot the digest of its files, whatever its labels and names are
-  public record Image(String name, String snapshot, Map<String, String> labels) {}
+  /// @param discs the digests of the files of the machine's discs, by the names of their images
+  public record Image(
+      String name, String snapshot, Map<String, String> labels, Map<String, String> discs) {}
+
+  /// The directories of the layers that a machine holds, the highest first.
+  ///
+  /// @param discs by the names of their images
+  public record Held(List<Path> layers, Map<String, List<Path>> discs) {}
 
   /// @param isMachine tells the ids whose holds on images and volumes are no leftovers
   public VmImages(ContainerRuntime runtime, Predicate<String> isMachine) {
@@ -38,23 +44,36 @@ public final class VmImages {
   }
 
   /// See [dev.skein.worker.runtime.TaskRuntime#fetch].
-  public Image fetch(String taskId, String name, Consumer<String> progress) throws IOException {
-    var image =
-        runtime.images().get(name, new ImageStore.Waiter(() -> runtime.login(taskId), progress));
+  public Image fetch(String taskId, List<String> names, Consumer<String> progress)
+      throws IOException {
+    var fetched = runtime.fetchAll(taskId, names, progress);
+    var image = Objects.requireNonNull(fetched.get(names.getFirst()));
+    var discs = new HashMap<String, String>();
+    names.stream()
+        .skip(1)
+        .forEach(name -> discs.put(name, Objects.requireNonNull(fetched.get(name)).snapshot()));
     var labels = new HashMap<String, String>();
     if (image.config().get("Labels") instanceof JsonObject all) {
       all.asMap()
           .forEach(
               (key, value) -> labels.put(key, value.isJsonPrimitive() ? value.getAsString() : ""));
     }
-    return new Image(image.name(), image.snapshot(), labels);
+    return new Image(image.name(), image.snapshot(), labels, discs);
   }
 
-  /// Keeps the image until [#release], and returns its layers, the highest first.
-  public List<Path> hold(String taskId, Image image) throws IOException {
-    var files = runtime.engine().files(taskId, image.snapshot, List.of());
+  /// Keeps the image and its discs until [#release].
+  public Held hold(String taskId, Image image) throws IOException {
+    var keys = new HashMap<String, String>();
+    image.discs.keySet().forEach(name -> keys.put(name, runtime.unique(taskId)));
+    var files = runtime.engine().files(taskId, image.snapshot, keys.values());
     runtime.engine().record(taskId, image.name, new JsonObject());
-    return ContainerUser.layers(files);
+    var discs = new HashMap<String, List<Path>>();
+    for (var disc : image.discs.entrySet()) {
+      var key = Objects.requireNonNull(keys.get(disc.getKey()));
+      discs.put(
+          disc.getKey(), ContainerUser.layers(runtime.engine().mountFiles(key, disc.getValue())));
+    }
+    return new Held(ContainerUser.layers(files), discs);
   }
 
   /// The image that a VM holds.

@@ -15,7 +15,6 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJob;
-import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Instant;
@@ -96,7 +95,7 @@ public final class StandbyPlanner implements Planner {
   }
 
   private static boolean mayHaveMovedDataSince(VolumeJob job, Task successor) {
-    return job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
+    return !job.getTargetNodeId().isEmpty()
         && Times.compare(job.getUpdatedAt(), successor.getCreatedAt()) >= 0;
   }
 }

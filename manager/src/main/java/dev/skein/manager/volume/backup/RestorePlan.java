@@ -23,7 +23,6 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.state.ClusterState;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -38,9 +37,6 @@ import org.jspecify.annotations.Nullable;
 
 /// The jobs for one request to restore. Made for one state; does no I/O.
 final class RestorePlan {
-  /// How long the data that a restore replaces is kept. That of a lost node stays.
-  private static final Duration KEEP_OLD = Duration.ofDays(7);
-
   private static final VolumeJobType RESTORE = VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
   private static final int REASONS_MAX = 5;
 
@@ -321,7 +317,7 @@ final class RestorePlan {
           NodeNames.of(node),
           name,
           request.getPathsCount() == 0 ? "it" : "these paths and restart its tasks",
-          KEEP_OLD.toDays());
+          VolumeJobs.KEEP_REPLACED.toDays());
     }
   }
 
@@ -372,7 +368,7 @@ final class RestorePlan {
     }
     draft.getBackupBuilder().setRepository(chosen.getFirst().getRepository());
     if (!VolumeJobs.isLost(state, group.nodeId())) {
-      draft.setKeepOld(Times.proto(KEEP_OLD));
+      draft.setKeepOld(Times.proto(VolumeJobs.KEEP_REPLACED));
     }
     jobs.add(rules.begin(draft, group));
     if (other != null && other.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {

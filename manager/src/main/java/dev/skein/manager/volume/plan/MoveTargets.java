@@ -72,12 +72,14 @@ public final class MoveTargets {
   /// Returns why the node can't do its part in a job of this type, or null if it can.
   public static @Nullable String lack(Node node, VolumeJobType type) {
     var program = type == VolumeJobType.VOLUME_JOB_TYPE_MOVE ? "rsync" : "restic";
-    var isStandby = type == VolumeJobType.VOLUME_JOB_TYPE_STANDBY;
-    var level = isStandby ? Feature.FEATURE_PROJECTS_VALUE : Feature.FEATURE_MACHINES_VALUE;
+    var usesRounds =
+        type == VolumeJobType.VOLUME_JOB_TYPE_STANDBY
+            || type == VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT;
+    var level = usesRounds ? Feature.FEATURE_PROJECTS_VALUE : Feature.FEATURE_MACHINES_VALUE;
     if (FeatureLevels.level(node) < level) {
       return "its program is too old: update skein there";
     }
-    if (type == Migrations.TYPE || isStandby) {
+    if (type == Migrations.TYPE || usesRounds) {
       return null;
     }
     var reason = "install the package " + program;

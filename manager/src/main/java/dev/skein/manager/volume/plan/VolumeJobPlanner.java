@@ -145,10 +145,11 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
     /// Returns why the job can't go on with its nodes, or null if it can, or may wait for them.
     private @Nullable String loss(VolumeJob job) {
       if (job.getSourceLost() && isReady(job.getSourceNodeId())) {
+        var copy = job.getCheckpointId().isEmpty() ? "backup" : "checkpoint";
         return "node %s is back, and its data is newer than the %s"
             .formatted(
                 VolumeJobs.nodeName(state, job.getSourceNodeId()),
-                StandbySettings.isFailover(job) ? "standby" : "backup");
+                StandbySettings.isFailover(job) ? "standby" : copy);
       }
       var standby = state.objects(Kinds.VOLUME_JOB).get(job.getStandbyId());
       if (!job.getStandbyId().isEmpty() && (standby == null || VolumeJobs.isFinished(standby))) {

@@ -259,6 +259,9 @@ public final class VolumeJobRules {
 
   /// Returns the type of job whose programs copy this job's data.
   private static VolumeJobType method(VolumeJob job) {
+    if (!job.getCheckpointId().isEmpty()) {
+      return VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT;
+    }
     return job.getStandbyId().isEmpty() ? job.getType() : StandbyTargets.TYPE;
   }
 

@@ -115,6 +115,7 @@ final class VolumeListRows {
   private String status(VolumeJob job) {
     return switch (job.getType()) {
       case VOLUME_JOB_TYPE_BACKUP -> "being backed up";
+      case VOLUME_JOB_TYPE_CHECKPOINT -> "getting a checkpoint";
       case VOLUME_JOB_TYPE_RESTORE ->
           StandbySettings.isFailover(job) ? "failing over" : "being restored";
       default -> "moving to " + VolumeJobs.nodeName(state, job.getTargetNodeId());

@@ -334,6 +334,7 @@ public final class VolumeFeed implements NodeFeed {
       case VOLUME_JOB_TYPE_RESTORE ->
           nodeId.equals(job.getTargetNodeId())
               && !StandbySettings.isFailover(job)
+              && job.getCheckpointId().isEmpty()
               && job.getTargetDone() != phase
               && phase == VOLUME_JOB_PHASE_COPYING;
       default -> false;

@@ -3,7 +3,6 @@ package dev.skein.manager.volume.session;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import com.google.protobuf.Empty;
-import com.google.protobuf.Timestamp;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
@@ -158,12 +157,14 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
       return error(
           "its answer is larger than the limit of %d MiB".formatted(ANSWER_BYTES_MAX >> 20));
     }
-    Stream<Timestamp> times =
-        Stream.concat(
+    var times =
+        Stream.of(
             answer.getSnapshotsList().stream().map(VolumeSnapshot::getTime),
             answer.getInventory().getRetiredList().stream()
-                .flatMap(copy -> Stream.of(copy.getRetiredAt(), copy.getExpiresAt())));
-    return times.allMatch(ReportSanitizer::isTime)
+                .flatMap(copy -> Stream.of(copy.getRetiredAt(), copy.getExpiresAt())),
+            answer.getInventory().getCheckpointsList().stream()
+                .flatMap(kept -> Stream.of(kept.getInstant(), kept.getExpiresAt())));
+    return times.flatMap(each -> each).allMatch(ReportSanitizer::isTime)
         ? answer
         : error("its answer has an impossible time");
   }

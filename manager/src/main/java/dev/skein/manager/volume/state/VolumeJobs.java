@@ -35,6 +35,9 @@ public final class VolumeJobs {
   /// How long the source of a move keeps its old copy, unless a user says otherwise.
   public static final Duration KEEP_OLD = Duration.ofHours(24);
 
+  /// How long the data that a restore replaces is kept. That of a lost node stays.
+  public static final Duration KEEP_REPLACED = Duration.ofDays(7);
+
   /// The message of a job that a user has cancelled.
   public static final String CANCELLED = "cancelled";
 
@@ -53,7 +56,8 @@ public final class VolumeJobs {
   public static boolean stopsTasks(VolumeJob job) {
     return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP
         ? job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP
-        : !StandbySettings.isStandby(job);
+        : !StandbySettings.isStandby(job)
+            && job.getType() != VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT;
   }
 
   /// Returns the unfinished jobs except for standbys, oldest first. Finished jobs add no cost.
@@ -204,6 +208,7 @@ public final class VolumeJobs {
                   "migration of " + ServiceStates.replicaName(state, job.getTaskId());
               case VOLUME_JOB_TYPE_BACKUP -> "backup of volume " + volumes;
               case VOLUME_JOB_TYPE_STANDBY -> "standby of volume " + volumes;
+              case VOLUME_JOB_TYPE_CHECKPOINT -> "checkpoint of volume " + volumes;
               case VOLUME_JOB_TYPE_RESTORE ->
                   (StandbySettings.isFailover(job) ? "failover" : "restore")
                       + " of volume "

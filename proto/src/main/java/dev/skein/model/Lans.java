@@ -21,6 +21,10 @@ public final class Lans {
   /// The most interfaces that a node reports.
   public static final int INTERFACES_MAX = 64;
 
+  /// Why a container can't join a LAN network, whose name completes the text.
+  public static final String NO_SUBNET =
+      "LAN network %s has no subnet, so only virtual machines can join it: create it with --subnet";
+
   private static final int VLAN_MAX = 4_094;
   private static final Pattern PARENT = Pattern.compile("(\\w[\\w-]{0,14})(?:\\.([1-9]\\d{0,3}))?");
   private static final Pattern MAC = Pattern.compile("\\p{XDigit}{2}([:-]\\p{XDigit}{2}){5}");
@@ -65,7 +69,17 @@ public final class Lans {
   /// The parent of an admitted LAN network on the node with this host name.
   public static Parent parent(NetworkSpec spec, String hostname) {
     var common = spec.getOptionsOrDefault(PARENT_OPTION, "");
-    return Parent.parse(spec.getOptionsOrDefault(PARENT_OPTION + "." + hostname, common));
+    return Parent.parse(spec.getOptionsOrDefault(parentOption(hostname), common));
+  }
+
+  /// The option that names the parent on the node with this host name.
+  public static String parentOption(String hostname) {
+    return PARENT_OPTION + "." + hostname;
+  }
+
+  /// Whether the option names the parent, on all nodes or on one.
+  public static boolean isParentOption(String key) {
+    return key.equals(PARENT_OPTION) || key.startsWith(parentOption(""));
   }
 
   /// Why a node can't run tasks of an admitted LAN network, as a clause; null if it can.
@@ -82,7 +96,7 @@ public final class Lans {
       return "it reports no usable interface " + parent.link();
     }
     return isBridge(spec) && found.stream().noneMatch(each -> each.getBridge())
-        ? "its interface %s is not a bridge".formatted(parent.link())
+        ? "it has no bridge named " + parent.link()
         : null;
   }
 
@@ -93,7 +107,7 @@ public final class Lans {
     var mac = text.toLowerCase(Locale.ROOT).replace('-', ':');
     if (!MAC.matcher(mac).matches() || mac.equals("00:00:00:00:00:00")) {
       throw new IllegalArgumentException(
-          "invalid MAC address '%s': use one like 02:42:c0:a8:01:35".formatted(text));
+          "invalid MAC address '%s': use one like 02:00:00:12:34:5f".formatted(text));
     }
     if (Character.digit(mac.charAt(1), 16) % 2 == 1) {
       throw new IllegalArgumentException(

@@ -35,7 +35,7 @@ public final class Networks {
   /// The option that sets the MTU.
   public static final String MTU_OPTION = "com.docker.network.driver.mtu";
 
-  /// The driver of all networks that users create.
+  /// The driver of the cluster's networks, apart from those of [Lans].
   public static final String OVERLAY = "overlay";
 
   /// The predefined networks that every node has, even outside a swarm.
@@ -61,7 +61,7 @@ public final class Networks {
         .build();
   }
 
-  /// The ids of the spec's overlay networks, in order.
+  /// The ids of the spec's overlay and LAN networks, in order.
   public static List<String> overlays(TaskSpec spec) {
     return spec.getNetworksCount() == 0
         ? List.of()

@@ -1,6 +1,7 @@
 package dev.skein.state;
 
 import com.google.protobuf.Message;
+import dev.skein.model.Lans;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.ContainerAttachment;
 import dev.skein.proto.v1.Network;
@@ -28,8 +29,8 @@ public final class UniqueClaims {
 
   private UniqueClaims() {}
 
-  /// The claim to an address, or to a container's id, in a network. With an empty `what`, the
-  /// prefix of all claims in that network.
+  /// The claim to an IP or MAC address, or to a member's id, in a network. With an empty `what`,
+  /// the prefix of all claims in that network.
   public static String in(String networkId, String what) {
     return networkId + " " + what;
   }
@@ -74,7 +75,7 @@ public final class UniqueClaims {
       case Task task
           when task.getAttachmentsCount() > 0
               && !TaskStates.isTerminal(task.getStatus().getState()) ->
-          task.getAttachmentsList().stream().flatMap(UniqueClaims::addresses).toList();
+          task.getAttachmentsList().stream().flatMap(each -> ofTask(task, each)).toList();
       case Service service -> ofService(service);
       case Node node ->
           node.getContainerAttachmentsList().stream()
@@ -104,19 +105,31 @@ public final class UniqueClaims {
     return attachment.getAddressesList().stream().map(each -> in(attachment.getNetworkId(), each));
   }
 
+  /// A guest has no address in a LAN network, but holds the network all the same.
+  private static Stream<String> ofTask(Task task, NetworkAttachment attachment) {
+    var others =
+        Stream.of(
+                attachment.getMacAddress(), attachment.getAddressesCount() > 0 ? "" : task.getId())
+            .filter(each -> !each.isEmpty())
+            .map(each -> in(attachment.getNetworkId(), each));
+    return Stream.concat(addresses(attachment), others);
+  }
+
   private static Stream<String> ofContainer(ContainerAttachment container) {
     var attachment = container.getAttachment();
     var id = in(attachment.getNetworkId(), container.getRequest().getContainerId());
     return Stream.concat(addresses(attachment), Stream.of(id));
   }
 
-  /// Networks may share a subnet that the user names: they are isolated from each other.
+  /// Overlay networks may share a subnet that the user names: they are isolated from each other.
   private static List<String> ofNetwork(Network network) {
     var claims = new ArrayList<>(List.of(vni(network.getVni())));
     var named = network.getSpec().getIpam().getConfigList();
     for (var subnet : network.getSubnetsList()) {
       if (!named.contains(subnet)) {
         claims.add("subnet=" + subnet.getSubnet());
+      } else if (Lans.isLan(network.getSpec()) && !network.getPendingDelete()) {
+        claims.add("lan=" + subnet.getSubnet());
       }
     }
     if (network.getSpec().getIngress() && !network.getPendingDelete()) {

@@ -23,12 +23,14 @@ final class UnsupportedDockerFields {
           lower("Driver"),
           "skein.v1.ConfigReference",
           lower("Runtime"),
-          "skein.v1.NetworkSpec",
-          lower("ConfigFrom", "ConfigOnly"),
           "skein.v1.CaConfig",
           lower("ExternalCAs", "SigningCACert", "SigningCAKey"));
 
   private static final String NO_LABELS = "containers get no SELinux labels";
+
+  private static final String NO_NODE_CONFIG =
+      "a macvlan network needs no configuration on the nodes: create it once on a manager, with"
+          + " --subnet and -o parent=eth0, and -o parent.HOSTNAME=eth1 for a node that differs";
 
   /// Fields that Skein leaves out on purpose, with the reason.
   private static final Map<String, String> REASONS =
@@ -45,6 +47,10 @@ final class UnsupportedDockerFields {
           NO_LABELS,
           "skein.v1.SelinuxContext.level",
           NO_LABELS,
+          "skein.v1.NetworkSpec.configfrom",
+          NO_NODE_CONFIG,
+          "skein.v1.NetworkSpec.configonly",
+          NO_NODE_CONFIG,
           "skein.v1.CreateVolumeRequest.clustervolumespec",
           "there are no volume plugins");
 

@@ -14,26 +14,25 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Cidr;
 import dev.skein.model.FeatureLevels;
+import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
-import dev.skein.model.NumericAddress;
 import dev.skein.model.Subnet;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
-import dev.skein.proto.v1.Node;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.UniqueClaims;
-import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -61,24 +60,32 @@ final class NetworkAdmission implements KindRules<Network> {
     var spec = asked.getSpec();
     check(spec);
     checkName(state, spec);
-    if (spec.getIngress()) {
+    var isLan = Lans.isLan(spec);
+    if (spec.getIngress() && !isLan) {
       checkIngress(state, spec);
     }
-    if (Networks.isEncrypted(spec)) {
+    if (Networks.isEncrypted(spec) && !isLan) {
       checkEncryption(state, spec);
     }
     var network = Network.newBuilder().setId(id).setSpec(spec).setVni(vni(state, id));
-    network.getSpecBuilder().setDriver(Networks.OVERLAY).clearIpam();
+    network.getSpecBuilder().setDriver(isLan ? spec.getDriver() : Networks.OVERLAY).clearIpam();
     addSubnets(state, spec, network);
     var created = network.build();
-    return AdmissionResult.of(id, ChangeSets.create(Kinds.NETWORK, created))
-        .with(Stream.concat(warnings(spec).stream(), coveredNodes(state, created)).toList());
+    var warnings = warnings(spec);
+    if (isLan) {
+      LanRules.check(state, created);
+      warnings.addAll(LanRules.warnings(state, created.getSpec()));
+    } else {
+      coveredNodes(state, created).forEach(warnings::add);
+    }
+    return AdmissionResult.of(id, ChangeSets.create(Kinds.NETWORK, created)).with(warnings);
   }
 
   private static List<String> warnings(NetworkSpec spec) {
     var warnings = new ArrayList<String>();
+    Predicate<String> isOption = Lans.isLan(spec) ? LanRules::isOption : OPTIONS::contains;
     Stream.concat(
-            spec.getOptionsMap().keySet().stream().filter(key -> !OPTIONS.contains(key)),
+            spec.getOptionsMap().keySet().stream().filter(isOption.negate()),
             spec.getIpam().getOptionsMap().keySet().stream())
         .forEach(key -> warnings.add("the option " + key + " has no effect"));
     var addressed =
@@ -102,7 +109,7 @@ final class NetworkAdmission implements KindRules<Network> {
   private static Optional<String> coveredNode(ClusterState state, String subnet) {
     var range = Cidr.parse(subnet);
     return state.nodes().values().stream()
-        .filter(node -> addresses(node).anyMatch(range::contains))
+        .filter(node -> NetworkCatalog.addresses(node).anyMatch(range::contains))
         .map(NodeNames::of)
         .min(Comparator.naturalOrder())
         .map(
@@ -111,11 +118,6 @@ final class NetworkAdmission implements KindRules<Network> {
                         + " connect to machines in that subnet: choose another subnet, or leave it"
                         + " out to get a free one")
                     .formatted(subnet, node));
-  }
-
-  private static Stream<InetAddress> addresses(Node node) {
-    return Stream.of(node.getStatus().getAddr(), node.getDescription().getDataPathAddr())
-        .flatMap(address -> NumericAddress.parse(address).stream());
   }
 
   @Override
@@ -144,10 +146,10 @@ final class NetworkAdmission implements KindRules<Network> {
           spec.getSerializedSize(), SPEC_BYTES);
     }
     SpecLimits.checkLabels("network", spec.getLabelsMap());
-    if (!Set.of("", Networks.OVERLAY).contains(spec.getDriver())) {
+    if (!Set.of("", Networks.OVERLAY).contains(spec.getDriver()) && !Lans.isLan(spec)) {
       throw invalid(
           "network driver '%s' is not supported: use --driver overlay, with --attachable for"
-              + " one-off containers",
+              + " one-off containers, or macvlan or lan-bridge for addresses on the nodes' LAN",
           spec.getDriver());
     }
     if (!Set.of("", "default").contains(spec.getIpam().getDriver())) {
@@ -233,16 +235,18 @@ final class NetworkAdmission implements KindRules<Network> {
       family.add(subnet);
       network.getSpecBuilder().getIpamBuilder().addConfig(subnet.config());
     }
-    if (ipv4.isEmpty()) {
+    // Only the user knows the subnets of a LAN.
+    var choosesSubnets = !Lans.isLan(spec);
+    if (ipv4.isEmpty() && choosesSubnets) {
       ipv4.add(subnet(fromPool(state)));
     }
-    if (ipv6.isEmpty() && spec.getEnableIpv6()) {
+    if (ipv6.isEmpty() && spec.getEnableIpv6() && choosesSubnets) {
       // A unique local range (RFC 4193).
       var vni = network.getVni();
       ipv6.add(subnet("fd53:4b4e:%x:%x::/64".formatted(vni >> 16, vni & 0xFFFF)));
     }
     Stream.concat(ipv4.stream(), ipv6.stream()).forEach(each -> network.addSubnets(each.config()));
-    network.getSpecBuilder().setEnableIpv6(!ipv6.isEmpty());
+    network.getSpecBuilder().setEnableIpv6(!ipv6.isEmpty() || spec.getEnableIpv6());
   }
 
   private static Subnet subnet(String cidr) throws Rejection {
@@ -266,7 +270,7 @@ final class NetworkAdmission implements KindRules<Network> {
         .flatMap(network -> network.getSubnetsList().stream())
         .forEach(subnet -> used.add(Cidr.parse(subnet.getSubnet())));
     state.nodes().values().stream()
-        .flatMap(NetworkAdmission::addresses)
+        .flatMap(NetworkCatalog::addresses)
         .forEach(address -> used.add(new Cidr(address, Integer.SIZE)));
     var pools = NetworkCatalog.pools(state);
     var size = NetworkCatalog.subnetSize(state);

@@ -1,12 +1,17 @@
 package dev.skein.manager.network;
 
+import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Defaults;
+import dev.skein.model.Lans;
 import dev.skein.model.Mode;
+import dev.skein.model.Networks;
 import dev.skein.model.SharedVolumes;
 import dev.skein.model.Subnet;
 import dev.skein.model.TaskStates;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.IpamConfig;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -17,19 +22,20 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.SpecRevisions;
 import dev.skein.state.UniqueClaims;
+import java.net.InetAddress;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The addresses that services ask for with `ipv4_address` and `ipv6_address`. Pure.
+/// The addresses that services ask for with `ipv4_address`, `ipv6_address` and `mac_address`. Pure.
 public final class FixedAddresses {
   private FixedAddresses() {}
 
   /// The addresses as they are written, without prefix length.
   public static List<String> of(NetworkAttachmentConfig config) {
-    return Stream.of(config.getIpv4Address(), config.getIpv6Address())
+    return Stream.of(config.getIpv4Address(), config.getIpv6Address(), config.getMacAddress())
         .filter(address -> !address.isEmpty())
         .toList();
   }
@@ -51,10 +57,13 @@ public final class FixedAddresses {
     return null;
   }
 
-  /// Returns the [UniqueClaims] that are reserved for the services which name them. A service that
-  /// a deployment has yet to create counts too.
+  /// Returns the [UniqueClaims] that are reserved for the nodes, and for the services which name
+  /// them. A service that a deployment has yet to create counts too.
   public static Set<String> reserved(ClusterState state) {
     var reserved = new HashSet<String>();
+    for (var network : state.objects(Kinds.NETWORK).values()) {
+      ofNodes(state, network).forEach(each -> reserved.add(UniqueClaims.in(network.getId(), each)));
+    }
     state.services().values().forEach(each -> reserved.addAll(claims(state, each.getSpec())));
     for (var stack : state.objects(Kinds.STACK).values()) {
       Stacks.definition(state, Stacks.latest(stack))
@@ -62,6 +71,17 @@ public final class FixedAddresses {
           .forEach(each -> reserved.addAll(claims(state, each.getSpec())));
     }
     return reserved;
+  }
+
+  /// The addresses of a LAN network that the nodes have, with their prefix length.
+  private static Stream<String> ofNodes(ClusterState state, Network network) {
+    if (!Lans.isLan(network.getSpec())) {
+      return Stream.empty();
+    }
+    var own = state.nodes().values().stream().flatMap(NetworkCatalog::addresses);
+    var floating = Networks.bare(ClusterFloating.settings(state).getAddress());
+    return Stream.concat(own.map(InetAddress::getHostAddress), Stream.of(floating))
+        .flatMap(address -> Stream.ofNullable(in(network.getSubnetsList(), address)));
   }
 
   /// The claims to a service's fixed addresses, in the networks that exist.
@@ -73,16 +93,25 @@ public final class FixedAddresses {
 
   private static Stream<String> claim(
       ClusterState state, NetworkAttachmentConfig config, String address) {
+    var isMac = address.equals(config.getMacAddress());
     return NetworkCatalog.matching(state, config.getTarget()).stream()
         .flatMap(
             network ->
-                Stream.ofNullable(in(network.getSubnetsList(), address))
+                Stream.ofNullable(isMac ? address : in(network.getSubnetsList(), address))
                     .map(whole -> UniqueClaims.in(network.getId(), whole)));
   }
 
   /// Returns why the service can't have its addresses in one network, apart from clashes, or null.
   public static @Nullable String objection(
-      ServiceSpec spec, NetworkAttachmentConfig config, List<IpamConfig> subnets) {
+      ClusterState state, ServiceSpec spec, NetworkAttachmentConfig config, Network network) {
+    var isLan = Lans.isLan(network.getSpec());
+    var ips = of(config.toBuilder().clearMacAddress().build());
+    if (!isLan && !config.getMacAddress().isEmpty()) {
+      return "only a network of the driver macvlan or lan-bridge has fixed MAC addresses";
+    }
+    if (isLan && !ips.isEmpty() && Vms.isVm(spec.getTaskTemplate())) {
+      return "a virtual machine sets its address on a LAN itself, or asks the LAN's DHCP server";
+    }
     if (Mode.of(spec).isPerNode() || spec.hasAutoscale() || SharedVolumes.tasks(spec) > 1) {
       return "only a service with a single replica can have a fixed address";
     }
@@ -93,11 +122,16 @@ public final class FixedAddresses {
     if (config.getIpv4Address().contains(":") || config.getIpv6Address().contains(".")) {
       return "the address is of the other IP version";
     }
-    return of(config).stream()
-        .filter(address -> in(subnets, address) == null)
-        .map(address -> address + " is not a usable address of the network's subnets")
-        .findFirst()
-        .orElse(null);
+    for (var address : ips) {
+      var whole = in(network.getSubnetsList(), address);
+      if (whole == null) {
+        return address + " is not a usable address of the network's subnets";
+      }
+      if (ofNodes(state, network).anyMatch(whole::equals)) {
+        return address + " is the address of a node";
+      }
+    }
+    return null;
   }
 
   /// Returns who else has or asks for one of the addresses, or null if nobody does.

@@ -6,19 +6,23 @@ import dev.skein.model.Cidr;
 import dev.skein.model.Defaults;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
+import dev.skein.model.NumericAddress;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.UniqueClaims;
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The networks that users see: the stored ones that are not being removed, and the predefined
@@ -102,6 +106,12 @@ public final class NetworkCatalog {
   public static int dataPathPort(ClusterState state) {
     var port = cluster(state).getDataPathPort();
     return port == 0 ? Defaults.DATA_PATH_PORT : port;
+  }
+
+  /// The node's own addresses, as far as the managers know them.
+  public static Stream<InetAddress> addresses(Node node) {
+    return Stream.of(node.getStatus().getAddr(), node.getDescription().getDataPathAddr())
+        .flatMap(address -> NumericAddress.parse(address).stream());
   }
 
   private static Cluster cluster(ClusterState state) {

@@ -253,7 +253,8 @@ final class DefinitionBuilder {
     var own = definition.build();
     var spec =
         DefinitionMapper.withFiles(
-            addresses.granted(DefinitionMapper.withNetworkNames(state, labelled.build()), warnings),
+            addresses.granted(
+                DefinitionMapper.withNetworkNames(state, labelled.build()), warnings, problems),
             file ->
                 ResourceSteps.files(own, Kinds.of(file)).stream()
                     .filter(each -> each.getSpec().getName().equals(file.name()))

@@ -60,7 +60,7 @@ final class DefinitionMapper {
     var named = spec.toBuilder();
     for (var config : named.getTaskTemplateBuilder().getNetworksBuilderList()) {
       var network = state.objects(Kinds.NETWORK).get(config.getTarget());
-      config.clearEncrypted();
+      config.clearEncrypted().clearLan();
       if (network != null) {
         config.setTarget(network.getSpec().getName());
       }

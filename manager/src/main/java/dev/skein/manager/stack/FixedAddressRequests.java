@@ -3,8 +3,9 @@ package dev.skein.manager.stack;
 import dev.skein.manager.network.FixedAddresses;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.Lans;
 import dev.skein.proto.v1.DeployStackRequest;
-import dev.skein.proto.v1.IpamConfig;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
@@ -12,10 +13,12 @@ import dev.skein.state.Kinds;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Decides which fixed addresses of a deployment's services the cluster can give. The others cause
-/// a warning instead of an error, because files with them have always deployed.
+/// a warning instead of an error, because files with them have always deployed. On a LAN, where
+/// other hosts depend on the address, they cause an error.
 final class FixedAddressRequests {
   private final ClusterState state;
   private final DeployStackRequest request;
@@ -35,28 +38,53 @@ final class FixedAddressRequests {
   }
 
   /// Returns the spec without the addresses that it can't have. Call this once for each service.
-  ServiceSpec granted(ServiceSpec spec, List<String> warnings) {
+  ServiceSpec granted(ServiceSpec spec, List<String> warnings, StackErrors errors) {
     var kept = spec.toBuilder();
-    for (var config : kept.getTaskTemplateBuilder().getNetworksBuilderList()) {
+    var configs = kept.getTaskTemplateBuilder().getNetworksBuilderList();
+    keepMacsOfLans(configs, warning -> warnings.add("service " + spec.getName() + ": " + warning));
+    for (var config : configs) {
       var addresses = FixedAddresses.of(config.build());
-      var objection = addresses.isEmpty() ? null : objection(spec, config.build());
-      if (objection != null) {
+      var network = network(config.getTarget());
+      var objection = addresses.isEmpty() ? null : objection(spec, config.build(), network);
+      if (objection == null) {
+        continue;
+      }
+      var asked = SpecDiff.shortened(String.join(" and ", addresses), 100);
+      if (Lans.isLan(network.getSpec())) {
+        errors.add(
+            "service " + spec.getName(),
+            "it can't have %s in network %s: %s".formatted(asked, config.getTarget(), objection));
+      } else {
         warnings.add(
             "service %s: it does not get %s in network %s, and the cluster chooses its address: %s"
-                .formatted(
-                    spec.getName(),
-                    SpecDiff.shortened(String.join(" and ", addresses), 100),
-                    config.getTarget(),
-                    objection));
-        config.clearIpv4Address().clearIpv6Address();
+                .formatted(spec.getName(), asked, config.getTarget(), objection));
       }
+      config.clearIpv4Address().clearIpv6Address().clearMacAddress();
     }
     return kept.build();
   }
 
-  private @Nullable String objection(ServiceSpec spec, NetworkAttachmentConfig config) {
-    var subnets = subnets(config.getTarget());
-    var objection = FixedAddresses.objection(spec, config, subnets);
+  /// A client does not know the drivers of external networks, so it names a service's MAC address
+  /// in each of them. The first LAN network gets it.
+  private void keepMacsOfLans(
+      List<NetworkAttachmentConfig.Builder> configs, Consumer<String> warn) {
+    var used = new HashSet<String>();
+    var dropped = new HashSet<String>();
+    for (var config : configs) {
+      var mac = config.getMacAddress();
+      if (!mac.isEmpty() && !(Lans.isLan(network(config.getTarget()).getSpec()) && used.add(mac))) {
+        dropped.add(mac);
+        config.clearMacAddress();
+      }
+    }
+    if (!used.containsAll(dropped)) {
+      warn.accept("mac_address has no effect: only a LAN network has fixed MAC addresses");
+    }
+  }
+
+  private @Nullable String objection(
+      ServiceSpec spec, NetworkAttachmentConfig config, Network network) {
+    var objection = FixedAddresses.objection(state, spec, config, network);
     if (objection == null) {
       objection = FixedAddresses.clash(state, spec, config, yielding);
     }
@@ -64,20 +92,21 @@ final class FixedAddressRequests {
       return objection;
     }
     for (var address : FixedAddresses.of(config)) {
-      if (!granted.add(config.getTarget() + " " + FixedAddresses.in(subnets, address))) {
+      var whole = FixedAddresses.in(network.getSubnetsList(), address);
+      if (!granted.add(config.getTarget() + " " + (whole == null ? address : whole))) {
         return address + " is the fixed address of another service";
       }
     }
     return null;
   }
 
-  private List<IpamConfig> subnets(String network) {
-    var present = NetworkCatalog.matching(state, network);
-    return present.isEmpty()
-        ? request.getContent().getNetworksList().stream()
-            .filter(each -> each.getName().equals(network))
-            .flatMap(each -> each.getIpam().getConfigList().stream())
-            .toList()
-        : present.getFirst().getSubnetsList();
+  /// The network as it is, or as the deployment will create it.
+  private Network network(String name) {
+    var present = NetworkCatalog.matching(state, name);
+    var coming = Network.newBuilder();
+    request.getContent().getNetworksList().stream()
+        .filter(each -> each.getName().equals(name))
+        .forEach(each -> coming.setSpec(each).addAllSubnets(each.getIpam().getConfigList()));
+    return present.isEmpty() ? coming.build() : present.getFirst();
   }
 }

@@ -34,7 +34,7 @@ public final class NetworkCommands {
   public static Group group() {
     return new Group(
         "Manage networks, in which services find each other",
-        new Entry("create", "Create an overlay network", NetworkCreateCommand::leaf),
+        new Entry("create", "Create an overlay or LAN network", NetworkCreateCommand::leaf),
         Entry.ls("List the networks", NetworkCommands::ls),
         new Entry("inspect", "Show everything about networks", NetworkCommands::inspect),
         Entry.rm("Remove networks", NetworkCommands::rm),
@@ -103,7 +103,8 @@ public final class NetworkCommands {
       sheet.innerIf("Virtual IP", Json.text(service.getValue(), "VIP"));
       for (JsonElement task : Json.array(service.getValue(), "Tasks")) {
         String note = Json.text(task, "Info.Ready").equals("true") ? "" : " (not ready)";
-        sheet.inner(Json.text(task, "EndpointIP"), Json.text(task, "Name") + note);
+        String address = Json.text(task, "EndpointIP");
+        sheet.inner(address.isEmpty() ? "Guest" : address, Json.text(task, "Name") + note);
       }
     }
     return sheet.toString();

@@ -23,9 +23,11 @@ final class NetworkCreateCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] NETWORK",
-            "Create an overlay network. Services in it reach each other by name, on any node.")
+            "Create a network. Services in it reach each other by name, on any node. With the"
+                + " driver macvlan or lan-bridge, its tasks are hosts of the nodes' LAN.")
         .flags(
-            Flag.string("driver", 'd', "string", "Driver of the network").byDefault("overlay"),
+            Flag.string("driver", 'd', "string", "Driver: overlay, macvlan or lan-bridge")
+                .byDefault("overlay"),
             Flag.list("subnet", "cidr", "Subnet, or several; by default from the swarm's pool"),
             Flag.list("gateway", "ip", "Gateway of the subnet; no task gets this address"),
             Flag.list("ip-range", "cidr", "Part of the subnet that addresses are taken from"),
@@ -35,11 +37,16 @@ final class NetworkCreateCommand {
             Flag.bool("ingress", "Create the network of the routing mesh"),
             Flag.bool("ipv6", "Give tasks an IPv6 address too"),
             Flag.pairs("label", "Label of the network (KEY=VALUE)"),
-            Flag.pairs("opt", 'o', "Option: encrypted, or com.docker.network.driver.mtu=BYTES"))
+            Flag.pairs(
+                "opt",
+                'o',
+                "Option: encrypted, com.docker.network.driver.mtu=BYTES, or for a LAN"
+                    + " parent[.HOSTNAME]=INTERFACE[.VLAN]"))
         .examples(
             "skein network create backend",
             "skein network create --attachable --subnet 10.20.0.0/16 proxy",
-            "skein network create --internal --opt encrypted db")
+            "skein network create --internal --opt encrypted db",
+            "skein network create -d macvlan -o parent=eth0 lan")
         .calls(NetworkCreateCommand::run);
   }
 

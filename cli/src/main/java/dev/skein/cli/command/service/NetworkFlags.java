@@ -19,8 +19,15 @@ import java.util.stream.Stream;
 
 /// The options by which services join networks.
 final class NetworkFlags {
+  private static final String SYNTAX = "NAME[,alias=ALIAS][,ip=IP][,ip6=IP][,mac-address=MAC]";
+
+  /// The fields of an attachment, by the keys that Docker's `--network` has for them.
+  private static final Map<String, String> FIELDS =
+      Map.of(
+          "name", "Target", "ip", "IPv4Address", "ip6", "IPv6Address", "mac-address", "MacAddress");
+
   static final Flag NETWORK =
-      Flag.list("network", "network", "Join a network: NAME[,alias=ALIAS]...")
+      Flag.list("network", "network", "Join a network: " + SYNTAX)
           .reading(NetworkFlags::attachment);
 
   private NetworkFlags() {}
@@ -36,13 +43,13 @@ final class NetworkFlags {
     JsonArray aliases = new JsonArray();
     for (String field : text.split(",", -1)) {
       KeyValue pair = field.contains("=") ? KeyValue.parse(field) : new KeyValue("name", field);
+      String name = FIELDS.get(pair.key());
       if (pair.key().equals("alias")) {
         aliases.add(pair.value());
-      } else if (pair.key().equals("name") && !attachment.has("Target")) {
-        attachment.addProperty("Target", pair.value());
+      } else if (name != null && !attachment.has(name)) {
+        attachment.addProperty(name, pair.value());
       } else {
-        throw new IllegalArgumentException(
-            "unexpected \"" + field + "\": want NAME[,alias=ALIAS]...");
+        throw new IllegalArgumentException("unexpected \"" + field + "\": want " + SYNTAX);
       }
     }
     if (Json.text(attachment, "Target").isEmpty()) {
@@ -104,7 +111,10 @@ final class NetworkFlags {
           line.append(", virtual IP ").append(Json.text(ip, "Addr"));
         }
       }
-      Stream.of(Json.text(each, "IPv4Address"), Json.text(each, "IPv6Address"))
+      Stream.of(
+              Json.text(each, "IPv4Address"),
+              Json.text(each, "IPv6Address"),
+              Json.text(each, "MacAddress"))
           .filter(address -> !address.isEmpty())
           .forEach(address -> line.append(", fixed address ").append(address));
       Json.texts(each, "Aliases").forEach(alias -> line.append(", alias ").append(alias));

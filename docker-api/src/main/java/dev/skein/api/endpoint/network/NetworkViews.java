@@ -4,6 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Cidr;
+import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Added;
 import dev.skein.proto.v1.Network;
@@ -98,7 +99,7 @@ public final class NetworkViews {
         view.addTasksBuilder()
             .setName(first(endpoint.getNamesList()))
             .setEndpointId(endpoint.getId())
-            .setEndpointIp(endpoint.getAddresses(0))
+            .setEndpointIp(first(endpoint.getAddressesList()))
             .putInfo("Host IP", endpoint.getNodeAddr())
             .putInfo("Ready", String.valueOf(endpoint.getReady()));
       }
@@ -151,7 +152,7 @@ public final class NetworkViews {
 
   private static Map<String, String> options(Network network) {
     var options = new TreeMap<>(network.getSpec().getOptionsMap());
-    if (network.getVni() != 0) {
+    if (network.getVni() != 0 && !Lans.isLan(network.getSpec())) {
       options.put(VNI_OPTION, Integer.toString(network.getVni()));
     }
     return options;

@@ -15,6 +15,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.ReplyFormat;
+import dev.skein.model.Lans;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.LocalNodeInfo;
@@ -38,6 +39,8 @@ public record SystemEndpoints(
       SystemInfo.Plugins.newBuilder()
           .addVolume("local")
           .addNetwork("overlay")
+          .addNetwork(Lans.MACVLAN)
+          .addNetwork(Lans.BRIDGE)
           .addAllLog(List.of("json-file", "local"))
           .build();
 

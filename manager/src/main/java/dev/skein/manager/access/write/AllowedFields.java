@@ -47,6 +47,7 @@ final class AllowedFields {
           MountSpec volume_options tmpfs_options image_options
           NamespaceOwners network pid ipc
           NetworkAttachmentConfig target aliases encrypted ipv4_address ipv6_address
+          NetworkAttachmentConfig mac_address lan
           NetworkSpec name labels driver=|overlay internal attachable enable_ipv6 ipam
           NetworkSpec options=encrypted|com.docker.network.driver.mtu
           Placement constraints preferences max_replicas platforms strategy
@@ -134,7 +135,8 @@ final class AllowedFields {
     if (allowed == null) {
       return field.isRepeated() || spec.hasField(field) ? name : null;
     }
-    if (value instanceof Message inner && !field.isMapField()) {
+    // Admission copies a service's `lan` from the network, whatever the deployer has sent.
+    if (value instanceof Message inner && !field.isMapField() && !field.getName().equals("lan")) {
       return inner.getDescriptorForType().getFullName().startsWith(PACKAGE) ? refused(inner) : null;
     }
     return allowed.isEmpty() || text(value).matches(allowed) ? null : name + " to " + text(value);

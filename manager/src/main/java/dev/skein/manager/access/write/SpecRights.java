@@ -15,6 +15,7 @@ import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.FileReference;
 import dev.skein.model.ImageName;
+import dev.skein.model.Lans;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
 import dev.skein.model.Routes;
@@ -155,8 +156,12 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerD
       throw denials.adminOnly("the network to host");
     }
     var name = network.getSpec().getName();
+    var isOwn = tenant.hasStack(Stacks.owner(Kinds.NETWORK, network));
+    if (isOwn && Lans.isLan(network.getSpec())) {
+      denials.requireShared(SHARE_KIND_NETWORK, name, "is on the nodes' LAN");
+    }
     if (!Set.of(Networks.BRIDGE, Networks.NONE).contains(id)
-        && !tenant.hasStack(Stacks.owner(Kinds.NETWORK, network))
+        && !isOwn
         && !tenant.isShared(SHARE_KIND_NETWORK, name)) {
       // An id prefix must not reveal a name.
       throw denials.unshared(SHARE_KIND_NETWORK, stored != null ? name : target, FOREIGN);

@@ -1,10 +1,14 @@
 package dev.skein.manager.plan.allocate;
 
 import dev.skein.manager.network.FixedAddresses;
+import dev.skein.model.Lans;
+import dev.skein.model.Networks;
 import dev.skein.model.Subnet;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -45,7 +49,7 @@ final class AddressAllocator {
   }
 
   /// @param cursors where each search goes on; kept between calls, so that a freed address is
-  ///     reused as late as possible: caches may still have it
+  ///   reused as late as possible: caches may still have it
   AddressAllocator(ClusterState state, Map<Range, Integer> cursors) {
     this.state = state;
     this.cursors = cursors;
@@ -66,9 +70,21 @@ final class AddressAllocator {
             "network %s was removed: update the service with --network-rm".formatted(id));
       }
       var attachment = NetworkAttachment.newBuilder().setNetworkId(id);
-      for (var family : families(network)) {
-        var fixed = fixed(network, family, spec);
-        attachment.addAddresses(fixed == null ? free(network, family) : fixed);
+      var config =
+          spec.getNetworksList().stream()
+              .filter(each -> each.getTarget().equals(id))
+              .findFirst()
+              .orElse(NetworkAttachmentConfig.getDefaultInstance());
+      if (!config.getMacAddress().isEmpty()) {
+        attachment.setMacAddress(untaken(network, config.getMacAddress()));
+      }
+      if (!Lans.isLan(network.getSpec()) || !Vms.isVm(spec)) {
+        for (var family : families(network)) {
+          var isIpv4 = family.getFirst().cidr().isIpv4();
+          var asked = isIpv4 ? config.getIpv4Address() : config.getIpv6Address();
+          var fixed = asked.isEmpty() ? null : FixedAddresses.in(network.getSubnetsList(), asked);
+          attachment.addAddresses(fixed == null ? free(network, family) : untaken(network, fixed));
+        }
       }
       attachments.add(attachment.build());
     }
@@ -76,30 +92,22 @@ final class AddressAllocator {
       attachment
           .getAddressesList()
           .forEach(each -> given.add(UniqueClaims.in(attachment.getNetworkId(), each)));
+      if (!attachment.getMacAddress().isEmpty()) {
+        given.add(UniqueClaims.in(attachment.getNetworkId(), attachment.getMacAddress()));
+      }
     }
     return attachments;
   }
 
-  private @Nullable String fixed(Network network, List<Subnet> family, TaskSpec spec)
-      throws Unavailable {
-    for (var config : spec.getNetworksList()) {
-      var asked =
-          family.getFirst().cidr().isIpv4() ? config.getIpv4Address() : config.getIpv6Address();
-      var address =
-          config.getTarget().equals(network.getId()) && !asked.isEmpty()
-              ? FixedAddresses.in(network.getSubnetsList(), asked)
-              : null;
-      if (address != null) {
-        var claim = UniqueClaims.in(network.getId(), address);
-        if (isTaken(claim)) {
-          throw new Unavailable(
-              "its fixed address %s in network %s is still in use by %s"
-                  .formatted(asked, network.getSpec().getName(), holder(claim)));
-        }
-        return address;
-      }
+  /// Returns a fixed address, if nothing else has it.
+  private String untaken(Network network, String address) throws Unavailable {
+    var claim = UniqueClaims.in(network.getId(), address);
+    if (isTaken(claim)) {
+      throw new Unavailable(
+          "its fixed address %s in network %s is still in use by %s"
+              .formatted(Networks.bare(address), network.getSpec().getName(), holder(claim)));
     }
-    return null;
+    return address;
   }
 
   private String holder(String claim) {

@@ -134,12 +134,14 @@ public final class AddressPlanner implements Planner {
       }
     }
 
-    /// A service keeps its virtual IP for as long as it is in the network.
+    /// A service keeps its virtual IP for as long as it is in the network. A LAN has none.
     private void setVirtualIps(ServiceSpec spec, Endpoint.Builder endpoint)
         throws AddressAllocator.Unavailable {
       var missing = new ArrayList<String>();
       if (spec.getEndpointSpec().getMode() != EndpointMode.ENDPOINT_MODE_DNSRR) {
-        missing.addAll(Networks.overlays(spec.getTaskTemplate()));
+        spec.getTaskTemplate().getNetworksList().stream()
+            .filter(each -> !Networks.isLocal(each.getTarget()) && !each.hasLan())
+            .forEach(each -> missing.add(each.getTarget()));
       }
       var kept =
           endpoint.getVirtualIpsList().stream()

@@ -1,6 +1,7 @@
 package dev.skein.manager.plan.allocate;
 
 import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.ContainerAttachment;
 import dev.skein.proto.v1.ContainerNetwork;
@@ -77,8 +78,8 @@ final class ContainerAttachments {
     return answer.build();
   }
 
-  /// A worker gets an address only while it has fewer than remain free, so it can't use them up.
-  /// A manager could do that with a service anyway.
+  /// A worker gets an address only while it has fewer than remain free, so it can't use them up. A
+  /// manager could do that with a service anyway.
   private void takeShare(Network network) throws AddressAllocator.Unavailable {
     if (node.getSpec().getRole() == NodeRole.NODE_ROLE_MANAGER) {
       return;
@@ -125,6 +126,13 @@ final class ContainerAttachments {
       throw new AddressAllocator.Unavailable(
           "network %s needs the capability %s: `skein info` says why this node lacks it"
               .formatted(spec.getName(), needed));
+    }
+    var lack = Lans.isLan(spec) ? Lans.lack(spec, node.getDescription()) : null;
+    if (lack != null || found.getFirst().getSubnetsCount() == 0) {
+      throw new AddressAllocator.Unavailable(
+          lack == null
+              ? Lans.NO_SUBNET.formatted(spec.getName())
+              : "this node cannot join network %s: %s".formatted(spec.getName(), lack));
     }
     return found.getFirst();
   }

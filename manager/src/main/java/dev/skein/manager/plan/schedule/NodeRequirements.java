@@ -7,6 +7,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Discs;
 import dev.skein.model.FeatureLevels;
 import dev.skein.model.ImageName;
+import dev.skein.model.Lans;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
@@ -238,6 +239,17 @@ public record NodeRequirements(
       }
       if (lack != null) {
         return lack;
+      }
+    }
+    return lanLack(node);
+  }
+
+  /// Why the node can't put a task on its LANs; null if it can.
+  public @Nullable String lanLack(Node node) {
+    for (var network : networks) {
+      var lack = network.hasLan() ? Lans.lack(network.getLan(), node.getDescription()) : null;
+      if (lack != null) {
+        return "%s, which LAN network %s needs".formatted(lack, network.getLan().getName());
       }
     }
     return null;

@@ -11,8 +11,10 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Cidr;
+import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Protocol;
@@ -53,11 +55,35 @@ final class ServiceNetworkRules {
       for (var other : joined) {
         checkBeside(network, other);
       }
+      resolveLan(spec.getTaskTemplate(), config, network);
       checkAddresses(state, spec, config.build(), network);
       joined.add(network);
       config.setTarget(network.getId()).setEncrypted(Networks.isEncrypted(network.getSpec()));
     }
     return resolved.build();
+  }
+
+  /// Spells the MAC address as it is stored, and copies what the scheduler needs of a LAN network.
+  private static void resolveLan(
+      TaskSpec task, NetworkAttachmentConfig.Builder config, Network network) throws Rejection {
+    try {
+      config.setMacAddress(
+          config.getMacAddress().isEmpty() ? "" : Lans.mac(config.getMacAddress()));
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("%s", String.valueOf(wrong.getMessage()));
+    }
+    config.clearLan();
+    var spec = network.getSpec();
+    if (Lans.isLan(spec)) {
+      if (network.getSubnetsCount() == 0 && !Vms.isVm(task)) {
+        throw invalid(Lans.NO_SUBNET, spec.getName());
+      }
+      var lan = config.getLanBuilder().setName(spec.getName()).setDriver(spec.getDriver());
+      spec.getOptionsMap().keySet().stream()
+          .filter(Lans::isParentOption)
+          .sorted()
+          .forEach(key -> lan.putOptions(key, spec.getOptionsOrThrow(key)));
+    }
   }
 
   /// Only the kernel's mesh carries SCTP, and only to tasks with a network namespace. A task
@@ -106,7 +132,7 @@ final class ServiceNetworkRules {
     if (FixedAddresses.of(config).isEmpty()) {
       return;
     }
-    var objection = FixedAddresses.objection(spec, config, network.getSubnetsList());
+    var objection = FixedAddresses.objection(state, spec, config, network);
     if (objection == null) {
       var stack = state.byName(Kinds.STACK, spec.getLabelsOrDefault(Stacks.LABEL, ""));
       var yielding =

@@ -74,14 +74,16 @@ public final class TaskChangeRules {
   /// Returns the part of the spec that a task sees, in canonical form.
   private static TaskSpec content(TaskSpec spec) {
     var runtime = RuntimeKind.of(spec);
+    var networks = new ArrayList<>(spec.getNetworksList());
+    // Beside a LAN, the first network decides the default route.
+    if (networks.stream().noneMatch(NetworkAttachmentConfig::hasLan)) {
+      networks.sort(Comparator.comparing(NetworkAttachmentConfig::getTarget));
+    }
     return spec.toBuilder()
         .clearPlacement()
         .clearRestartPolicy()
         .clearNetworks()
-        .addAllNetworks(
-            spec.getNetworksList().stream()
-                .sorted(Comparator.comparing(NetworkAttachmentConfig::getTarget))
-                .toList())
+        .addAllNetworks(networks)
         .setRuntime(runtime.id())
         .setContainerSpec(
             (runtime.hasImage()

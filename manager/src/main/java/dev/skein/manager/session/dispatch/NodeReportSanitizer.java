@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
+import dev.skein.model.Lans;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Capability;
@@ -18,6 +19,7 @@ import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NamedGenericResource;
 import dev.skein.proto.v1.NodeBoot;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.NodeTunnel;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.PortConfig;
@@ -171,6 +173,11 @@ record NodeReportSanitizer(ReportSanitizer intake) {
             told.getContainerNetworksList(),
             NodeReportSanitizer::container,
             each -> each));
+    told.getInterfacesList().stream()
+        .filter(each -> ReportSanitizer.isWord(each.getName()))
+        .limit(Lans.INTERFACES_MAX)
+        .map(each -> NodeInterface.newBuilder().setName(each.getName()).setBridge(each.getBridge()))
+        .forEach(taken::addInterfaces);
   }
 
   private static @Nullable ContainerNetwork container(ContainerNetwork told) {

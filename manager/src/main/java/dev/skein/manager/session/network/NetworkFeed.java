@@ -4,8 +4,10 @@ import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.session.network.NetworkMembers.MemberKey;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.model.NodeStates;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkEndpoint;
 import dev.skein.proto.v1.NetworkPeer;
@@ -62,8 +64,13 @@ public final class NetworkFeed {
 
   private static final class Subscriber {
     private final Set<String> networks = new HashSet<>();
+    private final boolean knowsLans;
     private long sent;
     private long applied;
+
+    Subscriber(NodeDescription description) {
+      knowsLans = description.getFeatureLevel() >= Feature.FEATURE_PROJECTS_VALUE;
+    }
   }
 
   /// @param send takes a subscribed node's id and its next message
@@ -92,7 +99,7 @@ public final class NetworkFeed {
   public void subscribe(String nodeId, NodeDescription description) {
     flush();
     if (Networks.lack(description, Networks.OVERLAY_CAPABILITY) != null
-        || subscribers.putIfAbsent(nodeId, new Subscriber()) != null) {
+        || subscribers.putIfAbsent(nodeId, new Subscriber(description)) != null) {
       return;
     }
     update(nodeId)
@@ -293,7 +300,10 @@ public final class NetworkFeed {
       return;
     }
     var network = state.objects(Kinds.NETWORK).get(networkId);
-    if (network == null || !roster.nodes().contains(nodeId)) {
+    // A node whose program was rolled back would take a LAN network for an overlay network.
+    if (network == null
+        || !roster.nodes().contains(nodeId)
+        || (Lans.isLan(network.getSpec()) && !subscriber.knowsLans)) {
       if (subscriber.networks.remove(networkId)) {
         update(nodeId).room(networkId.length()).addRemovedNetworks(networkId);
       }

@@ -14,6 +14,7 @@ import dev.skein.model.Vms;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateOrder;
@@ -74,6 +75,7 @@ public final class VmRules {
     if (Networks.joins(task, Networks.HOST)) {
       throw invalid("a virtual machine can't use the network host: publish its ports instead");
     }
+    checkReachable(spec);
     check(task.getVm());
     checkDisks(spec);
     DiscRules.check(task);
@@ -88,6 +90,22 @@ public final class VmRules {
           "the memory limit of %d MiB would kill the machine: its guest has %d MiB, and QEMU needs"
               + " %d MiB more; raise the limit, or leave it out",
           limit >> 20, memory >> 20, overhead >> 20);
+    }
+  }
+
+  /// The nodes don't know a guest's address on a LAN.
+  private static void checkReachable(ServiceSpec spec) throws Rejection {
+    var networks = spec.getTaskTemplate().getNetworksList();
+    var test = spec.getTaskTemplate().getContainerSpec().getHealthcheck().getTestList();
+    if (!networks.isEmpty()
+        && networks.stream().allMatch(NetworkAttachmentConfig::hasLan)
+        && (spec.getEndpointSpec().getPortsCount() > 0
+            || spec.getRoutesCount() > 0
+            || (!test.isEmpty() && test.getFirst().matches("HTTP|TCP")))) {
+      throw invalid(
+          "a virtual machine that is only on a LAN can't have published ports, routes or a health"
+              + " check by HTTP or TCP: leave them out and use the guest's own address, or give it"
+              + " a second card with the network bridge");
     }
   }
 

@@ -172,14 +172,22 @@ public final class MoveTargets {
   }
 
   /// A claim on a node that a constraint excludes ties nothing, so a replica that does not run now
-  /// would later start without its data.
+  /// would later start without its data. On a node without its LAN, it would never start.
   private @Nullable String exclusion(VolumeGroup group, Node node) {
     for (var claim : group.claims()) {
       var service = state.serviceByName(claim.getService());
-      var violated = service == null ? "" : NodeRequirements.of(service).violated(node);
+      if (service == null) {
+        continue;
+      }
+      var needs = NodeRequirements.of(service);
+      var violated = needs.violated(node);
       if (!violated.isEmpty()) {
         return "the constraint '%s' of service %s does not hold"
             .formatted(violated, claim.getService());
+      }
+      var lack = needs.lanLack(node);
+      if (lack != null) {
+        return "service %s can't run there: %s".formatted(claim.getService(), lack);
       }
     }
     return null;

@@ -1,14 +1,17 @@
 package dev.skein.model;
 
 import com.google.protobuf.ProtocolMessageEnum;
+import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
+import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.NetworkCard;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VmSpec;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -76,9 +79,12 @@ public final class Vms {
 
   /// Whether the firmware finds the boot disk. Debian's UEFI has no driver for a SCSI controller.
   public static boolean canBoot(VmSpec hardware) {
-    return hardware.getFirmware() != Firmware.FIRMWARE_UEFI
-        || !List.of(DiskBus.DISK_BUS_SCSI, DiskBus.DISK_BUS_SAS, DiskBus.DISK_BUS_PVSCSI)
-            .contains(hardware.getDiskBus());
+    return hardware.getFirmware() != Firmware.FIRMWARE_UEFI || !isScsi(hardware.getDiskBus());
+  }
+
+  public static boolean isScsi(DiskBus bus) {
+    return List.of(DiskBus.DISK_BUS_SCSI, DiskBus.DISK_BUS_SAS, DiskBus.DISK_BUS_PVSCSI)
+        .contains(bus);
   }
 
   public static boolean isVm(TaskSpec spec) {
@@ -135,6 +141,23 @@ public final class Vms {
         : given;
   }
 
+  /// The cards of a machine's task, each with its network and its fixed MAC address, if any.
+  public static List<GuestCard> cards(AssignedTask task) {
+    var cards = new ArrayList<GuestCard>();
+    for (var attachment : task.getTask().getAttachmentsList()) {
+      var id = attachment.getNetworkId();
+      var isLan =
+          task.getSpec().getNetworksList().stream()
+              .anyMatch(network -> network.getLan() && network.getTarget().equals(id));
+      var card = GuestCard.newBuilder().setNetworkId(id).setLan(isLan);
+      cards.add(card.setMac(attachment.getMacAddress()).build());
+    }
+    if (cards.isEmpty() && !Networks.joins(task.getSpec(), Networks.NONE)) {
+      cards.add(GuestCard.newBuilder().setNetworkId(Networks.BRIDGE).build());
+    }
+    return cards;
+  }
+
   /// The MAC address of a card behind its task's router, unless the machine has one of its own. All
   /// machines share these addresses.
   public static String routedMac(int card) {
@@ -149,6 +172,7 @@ public final class Vms {
   /// The hardware that an image's labels name. Throws [IllegalArgumentException] for an invalid
   /// one.
   public static VmSpec ofLabels(Map<String, String> labels) {
+    var _ = ImageIdentity.of(labels);
     var spec = VmSpec.newBuilder();
     labels.forEach(
         (name, value) -> {

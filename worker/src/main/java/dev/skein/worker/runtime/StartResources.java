@@ -43,6 +43,11 @@ public record StartResources(
     return new StartResources(Map.of(), ByteString.EMPTY, network, List.of());
   }
 
+  /// A virtual machine's cards.
+  public List<GuestCard> cards() {
+    return network == null ? List.of() : network.cards();
+  }
+
   /// Returns these resources with more variables and files.
   public StartResources and(Map<String, String> moreEnv, List<Bind> moreBinds) {
     var all = new LinkedHashMap<>(env);

@@ -4,8 +4,10 @@ import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.Guest;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import dev.skein.worker.runtime.log.TaskLog;
@@ -53,6 +55,11 @@ public interface TaskRuntime extends AutoCloseable {
 
   /// A task that can start once. Its files stay until [#remove], whether or not it starts.
   interface Prepared {
+    /// Adds what a VM's disk remembers to the guest for which its network is about to be made.
+    default Guest complete(Guest asked, AssignedTask task) throws RuntimeRejection, IOException {
+      return asked;
+    }
+
     /// Returns when the task's first process is about to execute the command. If that fails, the
     /// task ends at once with code 126 or 127, and its log says why.
     RunningTask start(StartResources given) throws RuntimeRejection, IOException;

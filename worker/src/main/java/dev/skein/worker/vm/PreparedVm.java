@@ -2,10 +2,14 @@ package dev.skein.worker.vm;
 
 import dev.skein.host.process.Signal;
 import dev.skein.model.Discs;
+import dev.skein.model.ImageIdentity;
 import dev.skein.model.Vms;
+import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Firmware;
+import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.proto.v1.VmStatus;
 import dev.skein.proto.v1.VmSupport;
@@ -108,13 +112,53 @@ final class PreparedVm {
     return VmHardware.of(options.vm(), image.labels(), pins, node);
   }
 
+  /// The identity for this task, from what its disk remembers. Changes no file.
+  ///
+  /// @param cards each has the MAC address that it must get, or none
+  VmIdentity identity(AssignedTask task, List<GuestCard> cards)
+      throws IOException, RuntimeRejection {
+    var root = root();
+    var known = VmIdentityFile.read(root.volume(), root.directory());
+    if (known == null && VmDiskFiles.pins(root) != null) {
+      // Only older releases have started this disk, and never with a disk that has no file yet.
+      var old = places.entrySet().stream().filter(each -> VmDiskFiles.hasData(each.getValue()));
+      var drives = VmSlots.drives(bases.size(), old.map(Map.Entry::getKey).toList());
+      known = VmSlots.place(VmIdentities.older(spec.id(), cards), hardware(), drives);
+    }
+    return VmIdentities.next(
+        Objects.requireNonNullElse(known, VmIdentity.getDefaultInstance()),
+        spec.id(),
+        task.getTask().getSlot() == 1 ? ImageIdentity.of(image.labels()) : ImageIdentity.NONE,
+        cards);
+  }
+
+  /// Gives the devices their places, and records them before any other file of the disk is made.
+  private VmIdentity record(VmIdentity identity, VmSpec hardware, List<GuestCard> cards)
+      throws IOException, RuntimeRejection {
+    var drives = VmSlots.drives(bases.size(), places.keySet());
+    var placed = VmSlots.place(identity, hardware, drives);
+    var root = root();
+    // A guest that arrives from an older node runs without what its disk may remember.
+    if (!placed.getOlderStart() || VmIdentityFile.read(root.volume(), root.directory()) == null) {
+      VmIdentityFile.write(root, placed.toBuilder().clearFitsOlder().build());
+    }
+    var fits = VmIdentities.fitsOlder(placed, hardware, drives, cards);
+    return placed.toBuilder().setFitsOlder(fits).build();
+  }
+
   /// Starts QEMU with a paused guest. The files must stay open until its monitor answers.
   ///
   /// @param seed cloud-init's disk, or empty
-  RunningVm launch(ProcessRuntime processes, StartResources given, VmDiskFiles files, byte[] seed)
+  RunningVm launch(
+      ProcessRuntime processes,
+      StartResources given,
+      VmDiskFiles files,
+      byte[] seed,
+      VmIdentity wanted)
       throws IOException, RuntimeRejection {
     var hardware = hardware();
-    var command = new QemuCommand(spec.id(), hardware, node.getAccelerator());
+    var identity = record(wanted, hardware, given.cards());
+    var command = new QemuCommand(spec.id(), hardware, identity, node.getAccelerator());
     open(files, hardware);
     if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {
       command.firmware(files.variables(root(), hardware.getMachineType()).code());
@@ -129,7 +173,7 @@ final class PreparedVm {
     if (files.isGrowing()) {
       command.deferDevices();
     }
-    command.network(given.network() == null ? List.of() : given.network().cards());
+    command.network(given.cards());
     for (var address : hardware.getPciDevicesList()) {
       command.pciDevice(address, vfioGroup(address));
     }
@@ -137,13 +181,15 @@ final class PreparedVm {
       command.incoming();
     }
     var status = VmStatus.newBuilder().setAccelerator(node.getAccelerator());
+    status.setUuid(identity.getUuid()).addAllCards(VmIdentities.plugged(identity));
     status.setHardware(
         hardware.toBuilder().clearSshKeys().clearUserData().clearPciDevices().clearArguments());
     var note =
         new VmDirectory.StateFile(
             directory.claimUser(),
             Base64.getEncoder().encodeToString(status.build().toByteArray()),
-            files.drives().stream().map(VmDiskFiles.Drive::disk).toList());
+            files.drives().stream().map(VmDiskFiles.Drive::disk).toList(),
+            Base64.getEncoder().encodeToString(identity.toByteArray()));
     directory.write(note);
     var words = new ArrayList<>(List.of("unshare", "--mount", "--propagation=slave", "bash"));
     words.addAll(

@@ -4,37 +4,41 @@ import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Accelerator;
-import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.NetworkCard;
+import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.worker.runtime.RuntimeRejection;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/// The arguments of `jail.sh` and of QEMU for one VM. The same hardware and disks give the same
-/// devices in the same order, which a migration needs. Pure.
+/// The arguments of `jail.sh` and of QEMU for one VM. The same hardware and identity give the same
+/// devices in the same places, which a migration needs. Pure.
 final class QemuCommand {
   /// The size of the emulator's cache of translated code, for which admission leaves room in a
   /// memory limit. QEMU's own default is 1 GiB.
   private static final int TRANSLATIONS_MIB = 128;
 
-  private static final int SATA_PORTS = 6;
-  private static final int SCSI_TARGETS = 7;
+  private static final String VIRTIO_DISK = "virtio-blk-pci";
   private static final int FIRST_DESCRIPTOR = 10;
 
   private final List<String> jail = new ArrayList<>();
   private final List<String> qemu = new ArrayList<>();
   private final VmSpec hardware;
+  private final VmIdentity identity;
+  private final BitSet filledSlots = new BitSet();
   private int descriptors;
-  private int attached;
 
   /// The VM starts paused.
-  QemuCommand(String taskId, VmSpec hardware, Accelerator accelerator) {
+  ///
+  /// @param identity has a place for each device, from [VmSlots#place]
+  QemuCommand(String taskId, VmSpec hardware, VmIdentity identity, Accelerator accelerator) {
     this.hardware = hardware;
+    this.identity = identity;
     add("-name", taskId, "-nodefaults", "-no-user-config", "-S");
     add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
     if (accelerator == Accelerator.ACCELERATOR_KVM) {
@@ -45,6 +49,14 @@ final class QemuCommand {
     }
     add("-machine", hardware.getMachineType() + ",dump-guest-core=off");
     add("-cpu", hardware.getCpuModel());
+    if (!identity.getUuid().isEmpty()) {
+      add("-uuid", identity.getUuid());
+      // QEMU refuses fields for a table that an argument gives as a file.
+      if (hardware.getArgumentsList().stream().noneMatch(word -> word.matches("--?smbios"))) {
+        add("-smbios", "type=1,serial=" + identity.getUuid());
+        add("-smbios", "type=3,serial=" + identity.getUuid());
+      }
+    }
     // The VM has one socket, because Windows limits their number.
     add("-smp", "%1$d,sockets=1,cores=%1$d".formatted(hardware.getCpus()));
     // An emulated guest loses writes to its memory in a migration of more than two passes, unless
@@ -66,15 +78,16 @@ final class QemuCommand {
     add("-serial", "chardev:" + RunningVm.SERIAL, "-chardev", socket(RunningVm.AGENT));
     add("-display", "none", "-vnc", "unix:/run/" + RunningVm.SCREEN);
     add("-object", "rng-builtin,id=random");
-    device("VGA,id=display");
-    device("piix3-usb-uhci,id=usb");
+    pci("display", "VGA,id=display");
+    pci("usb", "piix3-usb-uhci,id=usb");
     device("usb-tablet,id=tablet,bus=usb.0");
     device("pvpanic,id=panic");
-    device(
+    pci(
+        "balloon",
         "virtio-balloon-pci,id=balloon,free-page-reporting="
             + (hardware.getPciDevicesCount() == 0 ? "on" : "off"));
-    device("virtio-rng-pci,id=rng,rng=random");
-    device("virtio-serial-pci,id=ports");
+    pci("rng", "virtio-rng-pci,id=rng,rng=random");
+    pci("ports", "virtio-serial-pci,id=ports");
     device("virtserialport,id=agent-port,name=org.qemu.guest_agent.0,chardev=" + RunningVm.AGENT);
   }
 
@@ -93,7 +106,6 @@ final class QemuCommand {
     add("-machine", "pflash0=firmware,pflash1=" + VmDisk.VARIABLES);
   }
 
-  /// The first drive is the one to boot from, and the seed comes last.
   void drive(VmDiskFiles.Drive drive) throws RuntimeRejection {
     var disk = drive.disk();
     var base = drive.base();
@@ -113,7 +125,7 @@ final class QemuCommand {
       jail.addAll(List.of("-s", drive.file().toString()));
     }
     if (!disk.node().equals(VmDisk.VARIABLES)) {
-      attach(disk, drive.serial());
+      attach(drive);
     }
   }
 
@@ -142,47 +154,46 @@ final class QemuCommand {
     add("-blockdev", node.toString());
   }
 
-  private void attach(VmDisk disk, String serial) throws RuntimeRejection {
-    var index = attached++;
+  private void attach(VmDiskFiles.Drive drive) throws RuntimeRejection {
+    var disk = drive.disk();
+    var index = identity.getDrivesOrThrow(drive.name());
     var bus = hardware.getDiskBus();
-    var seed = disk.node().equals(VmDisk.SEED);
-    var most = bus == DiskBus.DISK_BUS_IDE ? Vms.IDE_DISKS_MAX : Vms.DISKS_MAX;
-    if (index >= most && !seed) {
-      throw new RuntimeRejection(
-          "a machine has at most %d disks on the bus %s".formatted(most, Vms.name(bus)));
-    }
-    var ata = seed ? "ide-cd" : "ide-hd";
+    // Linux probes SCSI disks in parallel, so a seed among them could take the first one's name.
+    var isCd = disk.node().equals(VmDisk.SEED) && !(Vms.isScsi(bus) && identity.getOlderStart());
+    var kind = isCd ? "cd" : "hd";
+    var port = index % VmSlots.ports(bus);
+    var scsi = "scsi-" + kind + ",bus=%s.0,scsi-id=" + port;
     var place =
         switch (bus) {
-          case DISK_BUS_IDE -> "%s,bus=ide.%d,unit=%d".formatted(ata, index / 2, index % 2);
+          case DISK_BUS_IDE -> "ide-%s,bus=ide.%d,unit=%d".formatted(kind, index / 2, index % 2);
           case DISK_BUS_SATA ->
-              "%s,bus=%s.%d"
-                  .formatted(ata, controller("ich9-ahci", index, SATA_PORTS), index % SATA_PORTS);
-          case DISK_BUS_SCSI -> scsi("lsi53c895a", index);
-          case DISK_BUS_SAS -> scsi("mptsas1068", index);
-          case DISK_BUS_PVSCSI -> scsi("pvscsi", index);
-          case DISK_BUS_VIRTIO, DISK_BUS_UNSPECIFIED, UNRECOGNIZED -> "virtio-blk-pci";
+              "ide-%s,bus=%s.%d".formatted(kind, controller("ich9-ahci", index), port);
+          case DISK_BUS_SCSI -> scsi.formatted(controller("lsi53c895a", index));
+          case DISK_BUS_SAS -> scsi.formatted(controller("mptsas1068", index));
+          case DISK_BUS_PVSCSI -> scsi.formatted(controller("pvscsi", index));
+          case DISK_BUS_VIRTIO, DISK_BUS_UNSPECIFIED, UNRECOGNIZED -> VIRTIO_DISK;
         };
     if (disk.readOnly() && place.startsWith("ide-hd")) {
       throw new RuntimeRejection(
           "the bus %s has no read-only disks, so volume %s needs virtio or scsi"
               .formatted(Vms.name(bus), disk.volume()));
     }
-    device(
+    var boot = disk.node().equals("disk0") ? ",bootindex=1" : "";
+    var options =
         "%1$s,id=%2$s-device,drive=%2$s,serial=%3$s%4$s"
-            .formatted(place, disk.node(), text(serial), index == 0 ? ",bootindex=1" : ""));
-  }
-
-  private String scsi(String model, int index) {
-    return "scsi-hd,bus=%s.0,scsi-id=%d"
-        .formatted(controller(model, index, SCSI_TARGETS), index % SCSI_TARGETS);
+            .formatted(place, disk.node(), text(drive.serial()), boot);
+    if (place.equals(VIRTIO_DISK)) {
+      pci(drive.name(), options);
+    } else {
+      device(options);
+    }
   }
 
   /// The id of a disk's controller, which its first disk adds.
-  private String controller(String model, int index, int places) {
-    var id = "controller" + index / places;
-    if (index % places == 0) {
-      device(model + ",id=" + id);
+  private String controller(String model, int index) {
+    var id = VmSlots.controller(hardware.getDiskBus(), index);
+    if (!filledSlots.get(identity.getSlotsOrThrow(id))) {
+      pci(id, model + ",id=" + id);
     }
     return id;
   }
@@ -232,7 +243,8 @@ final class QemuCommand {
           card == NetworkCard.NETWORK_CARD_VIRTIO
               ? "virtio-net-pci,host_mtu=" + tap.getMtu()
               : Vms.name(card);
-      device(
+      pci(
+          "card" + identity.getPlugged(index),
           "%1$s,id=card%2$d,netdev=net%2$d,mac=%3$s,romfile="
               .formatted(model, index, tap.getMac()));
     }
@@ -245,7 +257,7 @@ final class QemuCommand {
         jail.addAll(List.of("-d", device));
       }
     }
-    device("vfio-pci,host=" + text(address));
+    pci(address, "vfio-pci,host=" + text(address));
   }
 
   void incoming() {
@@ -261,6 +273,15 @@ final class QemuCommand {
 
   private static String text(String value) {
     return value.replace(",", ",,");
+  }
+
+  /// Names the slot only if QEMU would choose another. An argument such as `-nic` takes the first
+  /// slot before all devices, and a VM that has always had it must find them shifted as before.
+  private void pci(String name, String options) {
+    var slot = identity.getSlotsOrThrow(name);
+    var isNext = slot == filledSlots.nextClearBit(VmSlots.first(hardware));
+    device(isNext ? options : options + ",addr=0x%x".formatted(slot));
+    filledSlots.set(slot);
   }
 
   private void device(String options) {

@@ -4,6 +4,7 @@ import com.google.gson.JsonElement;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.StallDetector;
+import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmStatus;
 import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RunningTask;
@@ -99,7 +100,7 @@ public final class RunningVm {
     try {
       return new RunningVm(directory, directory.read(), process, processes);
     } catch (IOException e) {
-      var unknown = new VmDirectory.StateFile(0, "", List.of());
+      var unknown = new VmDirectory.StateFile(0, "", List.of(), null);
       var vm = new RunningVm(directory, unknown, process, processes);
       vm.quit("the machine can't be taken over: " + e.getMessage());
       return vm;
@@ -121,6 +122,12 @@ public final class RunningVm {
 
   public List<VmDisk> disks() {
     return note.disks();
+  }
+
+  /// The identity that QEMU was started with. Null if an older release has started it.
+  public @Nullable VmIdentity identity() throws IOException {
+    var noted = note.identity();
+    return noted == null ? null : VmIdentity.parseFrom(Base64.getDecoder().decode(noted));
   }
 
   /// The user that QEMU runs as.

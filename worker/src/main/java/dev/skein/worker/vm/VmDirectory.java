@@ -11,9 +11,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
-/// A VM's files beside those of its supervisor. Made first and removed last, so that a hold on
-/// an image or a volume without this directory belongs to no VM.
+/// A VM's files beside those of its supervisor. Made first and removed last, so that a hold on an
+/// image or a volume without this directory belongs to no VM.
 ///
 /// | path | holds |
 /// |---|---|
@@ -39,7 +40,8 @@ record VmDirectory(Path path) {
   /// The state of a started VM that the next daemon needs.
   ///
   /// @param status a [VmStatus] in Base64
-  record StateFile(int uid, String status, List<VmDisk> disks) {}
+  /// @param identity a `VmIdentity` in Base64; null if an older release has started the VM
+  record StateFile(int uid, String status, List<VmDisk> disks, @Nullable String identity) {}
 
   Path run() {
     return path.resolve("run");

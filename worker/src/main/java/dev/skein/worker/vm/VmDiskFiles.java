@@ -40,7 +40,12 @@ final class VmDiskFiles implements AutoCloseable {
   ///
   /// @param serial what the guest sees as the serial number
   /// @param file leads to the file from any process of root, until the files are closed
-  record Drive(VmDisk disk, String serial, Path file, ImageDisks.@Nullable Base base) {}
+  record Drive(VmDisk disk, String serial, Path file, ImageDisks.@Nullable Base base) {
+    /// Its name among [VmSlots#drives], which does not depend on the other disks.
+    String name() {
+      return disk.file().equals(DATA) ? Vms.DISK_TARGET + serial : disk.node();
+    }
+  }
 
   /// The directory of a disk's files, and its volume.
   ///
@@ -63,7 +68,7 @@ final class VmDiskFiles implements AutoCloseable {
   /// @param files the digest of that image's files, which other labels or names don't change
   record Pins(String image, String files, String machineType, String cpuModel) {}
 
-  private interface Content {
+  interface Content {
     void write(Path file) throws IOException;
   }
 
@@ -129,12 +134,17 @@ final class VmDiskFiles implements AutoCloseable {
     drives.add(new Drive(disk, node, file, base));
   }
 
+  /// Whether a volume has been a further disk.
+  static boolean hasData(Place place) {
+    return Files.exists(place.directory.resolve(DATA), LinkOption.NOFOLLOW_LINKS);
+  }
+
   /// Adds the disk that a volume holds, which grows to `bytesMin`.
   void data(Place place, int index, String serial, long bytesMin, boolean readOnly)
       throws IOException, RuntimeRejection {
     var node = "data" + index;
     var wanted = size(node, bytesMin);
-    if (wanted == 0 && !Files.exists(place.directory.resolve(DATA), LinkOption.NOFOLLOW_LINKS)) {
+    if (wanted == 0 && !hasData(place)) {
       throw new RuntimeRejection("volume " + place.volume + " has no disk yet: give its size");
     }
     var file = open(place, DATA, made -> grow(made, wanted));
@@ -204,7 +214,7 @@ final class VmDiskFiles implements AutoCloseable {
   }
 
   /// Replaces a file, so that a crash leaves the whole file or none.
-  private void replace(Place place, String name, Content content) throws IOException {
+  void replace(Place place, String name, Content content) throws IOException {
     var directory = directory(place);
     var next = name + ".next";
     Files.deleteIfExists(directory.path().resolve(next));

@@ -1,5 +1,6 @@
 package dev.skein.worker.vm;
 
+import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.CgroupFeature;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.TaskUsage;
@@ -9,9 +10,12 @@ import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.model.Discs;
 import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSupport;
 import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.ExecProcess;
@@ -73,7 +77,8 @@ public final class VmRuntime implements TaskRuntime {
   /// @param bytes the sizes of the disks, by [VmDisk#node]
   /// @param seed see [RunningVm#seed]
   @SuppressWarnings("ArrayRecordComponent")
-  public record IncomingVm(Path volumes, Map<String, Long> bytes, byte[] seed) {}
+  public record IncomingVm(
+      Path volumes, Map<String, Long> bytes, byte[] seed, VmIdentity identity) {}
 
   /// Starts nothing; call [#adopt] next.
   ///
@@ -175,19 +180,39 @@ public final class VmRuntime implements TaskRuntime {
     @Override
     public Prepared prepare(TaskSpec spec) throws RuntimeRejection, IOException {
       var prepared = prepare(spec, mount -> volumes.acquire(spec.id(), mount));
-      return given -> {
-        try (var _ = store.start(spec.id())) {
-          var root = prepared.root();
-          if (!root.volume().isEmpty() && store.disks().isEmpty(root.volume())) {
-            retirePredecessors(spec);
-            store.disks().adopt(spec.metadata(), root.volume(), image.snapshot());
+      return new Prepared() {
+        @Override
+        public Guest complete(Guest asked, AssignedTask task) throws RuntimeRejection, IOException {
+          try (var _ = store.start(spec.id())) {
+            adoptDisk(prepared.root(), task.toByteString());
+            return VmIdentities.complete(asked, prepared.identity(task, asked.getCardsList()));
           }
-          var seed = CloudInitDisk.of(spec, given).image(EphemeralDisks.instance(root.directory()));
-          var vm = launch(spec.id(), prepared, given, Map.of(), seed);
-          store.disksChanged();
-          return vm.view();
+        }
+
+        @Override
+        public RunningTask start(StartResources given) throws RuntimeRejection, IOException {
+          try (var _ = store.start(spec.id())) {
+            var root = prepared.root();
+            adoptDisk(root, given.metadata());
+            var task = AssignedTask.parseFrom(given.metadata());
+            var identity = prepared.identity(task, given.cards());
+            var instance = EphemeralDisks.instance(root.directory());
+            var seed = CloudInitDisk.of(spec, given, identity).image(instance);
+            var vm = launch(spec.id(), prepared, given, Map.of(), seed, identity);
+            store.disksChanged();
+            return vm.view();
+          }
         }
       };
+    }
+
+    /// Fills an empty kept disk with the last disk of the task's replica.
+    private void adoptDisk(VmDiskFiles.Place root, ByteString metadata)
+        throws IOException, RuntimeRejection {
+      if (!root.volume().isEmpty() && store.disks().isEmpty(root.volume())) {
+        retirePredecessors(metadata);
+        store.disks().adopt(metadata, root.volume(), image.snapshot());
+      }
     }
 
     /// Starts a QEMU that waits for a migration, and is held. It is no task until [#admit].
@@ -200,7 +225,7 @@ public final class VmRuntime implements TaskRuntime {
       Files.createFile(directory(id).hold());
       Files.createFile(directory(id).arriving());
       try {
-        return launch(id, prepared, given, arrival.bytes, arrival.seed);
+        return launch(id, prepared, given, arrival.bytes, arrival.seed, arrival.identity);
       } catch (IOException | RuntimeException | RuntimeRejection e) {
         remove(id);
         throw e;
@@ -227,12 +252,17 @@ public final class VmRuntime implements TaskRuntime {
   }
 
   private RunningVm launch(
-      String id, PreparedVm prepared, StartResources given, Map<String, Long> sizes, byte[] seed)
+      String id,
+      PreparedVm prepared,
+      StartResources given,
+      Map<String, Long> sizes,
+      byte[] seed,
+      VmIdentity identity)
       throws RuntimeRejection, IOException {
     var files = new VmDiskFiles(sizes);
     try {
       volumes.open(id, prepared.volumes());
-      var vm = prepared.launch(processes(), given, files, seed);
+      var vm = prepared.launch(processes(), given, files, seed, identity);
       vms.put(id, vm);
       watch(vm);
       vm.awaitMonitor();
@@ -252,9 +282,9 @@ public final class VmRuntime implements TaskRuntime {
   }
 
   /// A VM that has ended on a full disk still has its layers.
-  private void retirePredecessors(TaskSpec spec) throws IOException, RuntimeRejection {
+  private void retirePredecessors(ByteString metadata) throws IOException, RuntimeRejection {
     for (var vm : vms.values()) {
-      if (DiscardedDisks.isSameReplica(spec.metadata(), vm.spec().metadata())) {
+      if (DiscardedDisks.isSameReplica(metadata, vm.spec().metadata())) {
         if (vm.runs()) {
           throw new RuntimeRejection(
               "task %s still runs on the disk that is to be kept".formatted(vm.id()));
@@ -337,6 +367,9 @@ public final class VmRuntime implements TaskRuntime {
       vms.put(id, vm);
       if (vm.runs()) {
         volumes.adopt(vm);
+        if (has(id)) {
+          VmIdentityFile.adopt(vm, store, directory(id));
+        }
         vm.attendLater();
         vm.fileSystems(clock).thawLater();
       }

@@ -8,6 +8,8 @@
 ///    would have (`GuestLinks`). Names, virtual IPs and published ports therefore need no code for
 ///    VMs.
 /// 3. A disk that no volume keeps becomes an old copy when its task ends (`DiscardedDisks`).
+/// 4. A file beside the disk's layers (`VmIdentityFile`) keeps the VM the same computer in each
+///    task. `VmIdentities` decides its UUID and cards, and `VmSlots` the places of its devices.
 @NullMarked
 package dev.skein.worker.vm;
 

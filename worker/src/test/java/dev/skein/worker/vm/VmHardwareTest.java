@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
+import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.proto.v1.VmSupport;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,11 +54,13 @@ class VmHardwareTest {
   }
 
   private static void attach(String bus, int disks, boolean readOnly) throws Exception {
-    var command =
-        new QemuCommand("t", hardware("disk_bus: DISK_BUS_" + bus, null), ACCELERATOR_KVM);
+    var hardware = hardware("disk_bus: DISK_BUS_" + bus, null);
+    var drives = IntStream.range(0, disks).mapToObj(index -> "/dev/s" + index).toList();
+    var identity = VmSlots.place(VmIdentity.getDefaultInstance(), hardware, drives);
+    var command = new QemuCommand("t", hardware, identity, ACCELERATOR_KVM);
     for (var index = 0; index < disks; index++) {
       var disk = new VmDisk("data" + index, "v", "disk.raw", 512, false, readOnly);
-      command.drive(new VmDiskFiles.Drive(disk, "s", Path.of("file"), null));
+      command.drive(new VmDiskFiles.Drive(disk, "s" + index, Path.of("file"), null));
     }
   }
 

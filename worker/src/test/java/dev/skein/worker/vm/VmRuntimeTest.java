@@ -76,21 +76,14 @@ class VmRuntimeTest {
         .containsExactly("1");
   }
 
-  private static TaskSpec replica(String id, String image, String settings, boolean fresh)
-      throws IOException {
-    var task = AssignedTask.newBuilder().setServiceName("erp").setFreshDisk(fresh);
-    task.getTaskBuilder().setServiceId("s1").setSlot(1);
-    return task(id, image, "", settings)
-        .with(new StartResources(Map.of(), task.build().toByteString(), null, List.of()));
-  }
-
   private static List<String> bootsReplica(String id, String settings, boolean fresh)
       throws Exception {
-    var spec = replica(id, ends, settings, fresh);
-    exitOf(
-        lab.fetch(spec)
-            .prepare(spec)
-            .start(new StartResources(Map.of(), spec.metadata(), null, List.of())));
+    var task = AssignedTask.newBuilder().setServiceName("erp").setFreshDisk(fresh);
+    task.getTaskBuilder().setServiceId("s1").setSlot(1);
+    // As with the agent, the metadata comes only with the start.
+    var spec = task(id, ends, "", settings);
+    var given = new StartResources(Map.of(), task.build().toByteString(), null, List.of());
+    exitOf(lab.fetch(spec).prepare(spec).start(given));
     var lines = lab.lines(id);
     lab.runtime().remove(id);
     return lines;
@@ -259,7 +252,9 @@ class VmRuntimeTest {
     var staging = lab.containers.directory.resolve("staging");
     var seed = new byte[2048];
     seed[7] = 7;
-    var arrival = new VmRuntime.IncomingVm(staging, Map.of("disk0", 4 * MIB), seed);
+    var arrival =
+        new VmRuntime.IncomingVm(
+            staging, Map.of("disk0", 4 * MIB), seed, VmIdentities.older("arrives", List.of()));
     lab.fetch(spec).receive(spec, StartResources.of(null), arrival);
     assertThat(DiskHeader.read(staging.resolve("comes/_data/disk0.qcow2"), "").bytes())
         .isEqualTo(4 * MIB);

@@ -2,8 +2,8 @@ package dev.skein.worker.agent.effect;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.model.Defaults;
-import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskImages;
+import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
@@ -237,7 +237,10 @@ public final class TaskEffectExecutor {
       var kind = runtime(task).kind();
       // The task that this one replaces may still have its host port, or the port that its image
       // listens on.
-      var attached = hasHostPort(task) || kind.hasImage() ? null : attach(task, kind);
+      var attached =
+          hasHostPort(task) || kind.hasImage()
+              ? null
+              : attach(task, TaskSpecs.attachRequest(task, kind));
       var spec = TaskSpecs.of(task, kind, hostname);
       ready.put(task.id(), new Ready(spec, fetched.prepare(spec), attached));
       events.accept(task.id(), new TaskEvent.Prepared());
@@ -254,7 +257,11 @@ public final class TaskEffectExecutor {
         throw new IOException("task " + task.id() + " was not prepared");
       }
       var kind = runtime(task).kind();
-      var attached = next.attached == null ? attach(task, kind) : next.attached;
+      var request = TaskSpecs.attachRequest(task, kind);
+      if (request.guest() != null) {
+        request = request.forGuest(next.prepared.complete(request.guest(), task.assignment()));
+      }
+      var attached = next.attached == null ? attach(task, request) : next.attached;
       var given = TaskSpecs.provisions(task, next.spec, attached);
       var running = next.prepared.start(files.provide(next.spec, kind.files(), given));
       events.accept(task.id(), TaskEvent.Started.of(running, attached.ports()));
@@ -278,10 +285,10 @@ public final class TaskEffectExecutor {
     }
   }
 
-  private TaskAddressAndPorts attach(WorkerTask task, RuntimeKind kind) throws IOException {
+  private TaskAddressAndPorts attach(WorkerTask task, AttachRequest request) throws IOException {
     // The runtime puts a joiner into its owner's namespace.
     return task.assignment().getTask().getNamespaceOwners().getNetwork().isEmpty()
-        ? network.attach(TaskSpecs.attachRequest(task, kind))
+        ? network.attach(request)
         : new TaskAddressAndPorts("0.0.0.0", List.of());
   }
 

@@ -5,6 +5,7 @@ import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
 import dev.skein.model.Networks;
 import dev.skein.model.RuntimeKind;
+import dev.skein.model.Vms;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.TaskAddressAndPorts;
@@ -56,6 +57,7 @@ final class TaskSpecs {
             : null);
   }
 
+  /// A VM's runtime adds the default host name and the MAC addresses that are not fixed.
   static AttachRequest attachRequest(WorkerTask task, RuntimeKind runtime) {
     var spec = task.spec();
     Predicate<String> joins =
@@ -83,10 +85,10 @@ final class TaskSpecs {
     if (runtime != RuntimeKind.VM) {
       return request;
     }
-    var hostname = spec.getContainerSpec().getHostname();
     return request.forGuest(
         Guest.newBuilder()
-            .setHostname(hostname.isEmpty() ? Networks.shortId(task.id()) : hostname)
+            .setHostname(spec.getContainerSpec().getHostname())
+            .addAllCards(Vms.cards(task.assignment()))
             .addAllSearchDomains(spec.getContainerSpec().getDnsConfig().getSearchList())
             .build());
   }

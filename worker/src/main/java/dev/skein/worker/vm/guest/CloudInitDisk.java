@@ -3,11 +3,11 @@ package dev.skein.worker.vm.guest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.GsonBuilder;
-import dev.skein.model.Networks;
 import dev.skein.model.Sha256;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.GuestCard;
+import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources;
@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
 /// The user's data stays as it is; Skein's own is the vendor data, `boothook.sh`. cloud-init copies
 /// both to the guest's disk, so variables, secrets and configs are further files that it ignores.
 ///
-/// @param taskId names the instance and the host, unless a kept disk and a host name do
+/// @param taskId names the instance, unless a kept disk does
 /// @param files the secrets and configs, whose sources have the owner and mode for the guest
 public record CloudInitDisk(
     String taskId,
@@ -33,16 +33,22 @@ public record CloudInitDisk(
     VmSpec vm,
     Map<String, String> env,
     List<StartResources.Bind> files,
-    List<GuestCard> cards) {
+    List<GuestCard> cards,
+    VmIdentity identity) {
   /// The type and the data of a public key, among its options and its comment.
   private static final Pattern KEY = Pattern.compile("[\\w@.-]+ +AAAA[A-Za-z0-9+/=]+");
 
   /// The seed of a task that starts.
-  public static CloudInitDisk of(TaskSpec task, StartResources given) {
+  public static CloudInitDisk of(TaskSpec task, StartResources given, VmIdentity identity) {
     var options = Objects.requireNonNull(task.container(), "a machine has an image");
-    var cards = given.network() == null ? List.<GuestCard>of() : given.network().cards();
     return new CloudInitDisk(
-        task.id(), options.spec(), options.vm(), task.with(given).env(), given.binds(), cards);
+        task.id(),
+        options.spec(),
+        options.vm(),
+        task.with(given).env(),
+        given.binds(),
+        given.cards(),
+        identity);
   }
 
   /// The disk's content. The same input gives the same bytes.
@@ -86,7 +92,7 @@ public record CloudInitDisk(
             .map(mount -> "disk-" + Sha256.hex(mount.getSource().getBytes(UTF_8)).substring(0, 24))
             .findFirst()
             .orElse(taskId);
-    var hostname = spec.getHostname().isEmpty() ? Networks.shortId(taskId) : spec.getHostname();
+    var hostname = spec.getHostname().isEmpty() ? identity.getHostname() : spec.getHostname();
     return sorted(
         Map.of(
             "instance-id",
@@ -101,7 +107,7 @@ public record CloudInitDisk(
   private Map<String, Object> network() {
     var all = new TreeMap<String, Object>();
     for (var card : cards) {
-      var name = "eth" + all.size();
+      var name = "eth" + identity.getPlugged(all.size());
       var own = new TreeMap<String, Object>();
       own.put("match", Map.of("macaddress", card.getMac()));
       own.put("set-name", name);

@@ -14,6 +14,8 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.VmDisk;
+import dev.skein.worker.vm.VmIdentities;
+import dev.skein.worker.vm.VmIdentityFile;
 import dev.skein.worker.vm.VmRuntime;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -31,7 +33,7 @@ import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 
 /// The target's end of one migration, until the switch. The VM follows the leader's order; the
-/// source gives only data and the sizes of the disks. The job's thread calls it.
+/// source gives only data, the sizes of the disks and the identity. The job's thread calls it.
 final class MigrationTarget implements AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(250);
   private static final String SENT = "sent";
@@ -77,10 +79,20 @@ final class MigrationTarget implements AutoCloseable {
       downloader.join();
       throw e;
     }
-    var attached = parts.network().attach(task.network());
+    var guest = Objects.requireNonNull(task.network().guest());
+    var identity =
+        offer.hasIdentity()
+            ? VmIdentityFile.checked(offer.getIdentity())
+            : VmIdentities.older(id, guest.getCardsList());
+    if (identity.getPluggedCount() != guest.getCardsCount()) {
+      throw new IOException("the machine has other cards on node " + order.getSourceName());
+    }
+    var attached =
+        parts.network().attach(task.network().forGuest(VmIdentities.complete(guest, identity)));
     ports = attached.ports();
     var arrival =
-        new VmRuntime.IncomingVm(staging, offer.getDisksMap(), offer.getSeed().toByteArray());
+        new VmRuntime.IncomingVm(
+            staging, offer.getDisksMap(), offer.getSeed().toByteArray(), identity);
     var vm = fetched.receive(task.spec(), task.provisions(attached), arrival);
     var qmp = vm.qmp();
     streams.add(qmp.listen(events)::run);
@@ -110,7 +122,8 @@ final class MigrationTarget implements AutoCloseable {
 
   private MachineOffer download(Path staging, Consumer<VolumeProgress> progress)
       throws IOException {
-    var control = link(request(MachineStream.MACHINE_STREAM_CONTROL)).input();
+    var control =
+        link(request(MachineStream.MACHINE_STREAM_CONTROL).setTakesIdentity(true)).input();
     var offer = MachineOffer.parseFrom(MigrationStreams.read(control));
     MigrationStreams.start(() -> awaitSent(control));
     for (var name : order.getJob().getVolumesList()) {

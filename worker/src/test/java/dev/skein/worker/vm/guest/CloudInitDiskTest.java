@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSpec;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +21,13 @@ class CloudInitDiskTest {
     }
     var seed =
         new CloudInitDisk(
-            task, spec.build(), VmSpec.getDefaultInstance(), env, List.of(), List.of());
+            task,
+            spec.build(),
+            VmSpec.getDefaultInstance(),
+            env,
+            List.of(),
+            List.of(),
+            VmIdentity.getDefaultInstance());
     return new String(seed.image(""), UTF_8);
   }
 

@@ -131,6 +131,7 @@ class QemuMigratorTest {
     var options = Objects.requireNonNull(spec.container());
     order = VolumeOrder.newBuilder().setSourceAddr("127.0.0.1").setSourceName("w1");
     order.getTaskSpecBuilder().setRuntime("vm").setContainerSpec(options.spec());
+    order.getTaskSpecBuilder().addNetworksBuilder().setTarget("none");
     order.getTaskBuilder().setId(ID).getStatusBuilder().setVm(source.vm().status());
     order
         .getJobBuilder()

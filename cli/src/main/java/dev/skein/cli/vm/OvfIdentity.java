@@ -1,0 +1,83 @@
+package dev.skein.cli.vm;
+
+import dev.skein.model.ImageIdentity;
+import dev.skein.model.Lans;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Consumer;
+
+/// Reads a machine's UUID and MAC addresses from an OVF descriptor, in VMware's and VirtualBox's
+/// forms. Pure.
+///
+/// SMBIOS has stored a UUID's first three fields little-endian since its version 2.6. Windows
+/// always reads them so, and Linux only if the table has that version. The result is the UUID that
+/// the guest has read so far, which all guests read from QEMU's table.
+///
+/// @param system the element `VirtualSystem`
+/// @param warnings gets what is invalid, and therefore left out
+record OvfIdentity(XmlElement system, Consumer<String> warnings) {
+  /// VMware's hardware has had SMBIOS 2.7 since this version, and VirtualBox's still has 2.5.
+  private static final String NEW_VMWARE = ".*vmx-(1[3-9]|[2-9][0-9]).*";
+
+  /// @param cards the items of the network cards
+  ImageIdentity read(List<XmlElement> cards) {
+    // VirtualBox has the addresses only in its own section.
+    var adapters = adapters(system).stream().map(each -> each.attribute("MACAddress")).toList();
+    var macs = new ArrayList<String>();
+    for (var card : cards) {
+      var own = macs.size() < adapters.size() ? adapters.get(macs.size()) : "";
+      macs.add(mac(own.isEmpty() ? card.text("Address") : own));
+    }
+    return new ImageIdentity(uuid(), macs);
+  }
+
+  /// VirtualBox's cards. A snapshot's cards are not the machine's.
+  static List<XmlElement> adapters(XmlElement system) {
+    return system.all("Adapter", "Snapshot").stream()
+        .filter(adapter -> adapter.is("enabled"))
+        .toList();
+  }
+
+  private String mac(String text) {
+    try {
+      return text.isEmpty()
+          ? ""
+          : Lans.mac(text.replaceAll("(\\p{XDigit}{2})(?=\\p{XDigit})", "$1:"));
+    } catch (IllegalArgumentException e) {
+      warnings.accept("the invalid MAC address \"%.80s\" is left out".formatted(text));
+      return "";
+    }
+  }
+
+  private String uuid() {
+    // A later one overrides an earlier one.
+    var named = new ArrayList<String>();
+    system.all("Machine").forEach(each -> named.add(each.attribute("uuid")));
+    system.all("Hardware").forEach(each -> named.add(each.attribute("uuid")));
+    system.all("Config", "ExtraConfig").stream()
+        .filter(each -> each.attribute("key").matches("uuid|uuid\\.bios"))
+        .forEach(each -> named.add(each.attribute("value")));
+    named.removeIf(String::isEmpty);
+    if (named.isEmpty()) {
+      return "";
+    }
+    var digits = named.getLast().replaceAll("[{}\\s-]", "").toLowerCase(Locale.ROOT);
+    if (!digits.matches("[0-9a-f]{32}")) {
+      warnings.accept("the invalid UUID \"%.80s\" is left out".formatted(named.getLast()));
+      return "";
+    }
+    var isStoredLittle =
+        system.all("SmbiosUuidLittleEndian").stream().anyMatch(each -> each.is("enabled"));
+    var isReadLittle = isWindows() || system.text("VirtualSystemType").matches(NEW_VMWARE);
+    return digits.replaceAll(
+        "(..)(..)(..)(..)(..)(..)(..)(..)(.{4})(.{12})",
+        isStoredLittle == isReadLittle ? "$1$2$3$4-$5$6-$7$8-$9-$10" : "$4$3$2$1-$6$5-$8$7-$9-$10");
+  }
+
+  private boolean isWindows() {
+    return system.all("OperatingSystemSection").stream()
+        .map(section -> section.attribute("osType") + section.text("OSType"))
+        .anyMatch(type -> type.toLowerCase(Locale.ROOT).startsWith("win"));
+  }
+}

@@ -11,6 +11,7 @@ import dev.skein.host.oci.ImageImport;
 import dev.skein.host.oci.PackedImage;
 import dev.skein.host.oci.SpoolFile;
 import dev.skein.host.oci.TarEntries;
+import dev.skein.model.ImageIdentity;
 import dev.skein.model.ImageName;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.DiskBus;
@@ -23,6 +24,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// Detects the type of a file, and makes an image of it. The same file gives the same image.
@@ -191,7 +193,11 @@ public record ImageImporter(
             .setNetworkCard(
                 isEmulated ? NetworkCard.NETWORK_CARD_E1000 : NetworkCard.NETWORK_CARD_VIRTIO);
     return machine(
-        List.of(converted), head, hardware.build(), "A disk describes no hardware, so it gets");
+        List.of(converted),
+        head,
+        hardware.build(),
+        ImageIdentity.NONE,
+        "A disk describes no hardware, so it gets");
   }
 
   private Result appliance(FileSlice descriptor, OvfPackage folder) throws IOException {
@@ -217,7 +223,11 @@ public record ImageImporter(
             .setNetworkCard(NetworkCard.NETWORK_CARD_E1000)
             .mergeFrom(ovf.hardware());
     return machine(
-        converted, converter.head(converted.getFirst()), hardware.build(), "From the OVF, it gets");
+        converted,
+        converter.head(converted.getFirst()),
+        hardware.build(),
+        ovf.identity(),
+        "From the OVF, it gets");
   }
 
   private static List<FileSlice> chunks(OvfDescriptor.Disk disk, OvfPackage folder)
@@ -271,7 +281,8 @@ public record ImageImporter(
   }
 
   /// @param head the beginning of the boot disk
-  private Result machine(List<Path> disks, byte[] head, VmSpec found, String origin)
+  private Result machine(
+      List<Path> disks, byte[] head, VmSpec found, ImageIdentity identity, String origin)
       throws IOException {
     if (!DiskFormat.isPartitioned(head)) {
       activity.warn(
@@ -293,8 +304,11 @@ public record ImageImporter(
               : "%s/%02d.qcow2".formatted(Vms.DISKS_DIRECTORY, layers.size());
       layers.add(hashed(ArchiveWriter.around(disk, path, OWNER), Files.size(disk)));
     }
+    var labels = new TreeMap<>(identity.labels());
+    labels.keySet().removeAll(settings.labels().keySet());
+    labels.putAll(Vms.labels(hardware));
     return new Result(
-        settings.of(layers, Vms.labels(hardware)),
+        settings.of(layers, labels),
         List.of(
             "%s --cpus %d --memory %s --firmware %s --disk-bus %s --network-card %s, with %s."
                 .formatted(

@@ -1,5 +1,6 @@
 package dev.skein.cli.vm;
 
+import dev.skein.model.ImageIdentity;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
@@ -72,6 +73,7 @@ public final class OvfDescriptor {
   private final XmlElement system;
   private final List<XmlElement> items;
   private final VmSpec.Builder hardware = VmSpec.newBuilder();
+  private final ImageIdentity identity;
   private final List<Disk> disks = new ArrayList<>();
   private final Set<String> warnings = new LinkedHashSet<>();
 
@@ -98,11 +100,17 @@ public final class OvfDescriptor {
     readDevices();
     readFirmware();
     fitBus();
+    var cards = items.stream().filter(item -> item.text("ResourceType").equals(ETHERNET));
+    identity = new OvfIdentity(system, warnings::add).read(cards.toList());
   }
 
   /// Returns the VM's hardware. A setting that the descriptor lacks is unset.
   public VmSpec hardware() {
     return hardware.build();
+  }
+
+  public ImageIdentity identity() {
+    return identity;
   }
 
   /// The boot disk is the first.
@@ -281,7 +289,8 @@ public final class OvfDescriptor {
       } else if (type.equals(ETHERNET) && ++cards == 1) {
         hardware.setNetworkCard(card(item.text("ResourceSubType")));
       } else if (type.equals(ETHERNET)) {
-        leftOut("network card " + cards);
+        warnings.add(
+            "network card %1$d is left out unless the service has %1$d networks".formatted(cards));
       } else if (item.text("ResourceSubType").equals("vmware.vtpm")) {
         leftOut("the TPM");
       } else if (!DISKS.contains(type) && !CONTROLLERS_AND_SCREEN.contains(type)) {

@@ -23,20 +23,17 @@ record OvfIdentity(XmlElement system, Consumer<String> warnings) {
   /// @param cards the items of the network cards
   ImageIdentity read(List<XmlElement> cards) {
     // VirtualBox has the addresses only in its own section.
-    var adapters = adapters(system).stream().map(each -> each.attribute("MACAddress")).toList();
+    var adapters =
+        system.all("Adapter").stream()
+            .filter(each -> each.is("enabled"))
+            .map(each -> each.attribute("MACAddress"))
+            .toList();
     var macs = new ArrayList<String>();
     for (var card : cards) {
       var own = macs.size() < adapters.size() ? adapters.get(macs.size()) : "";
       macs.add(mac(own.isEmpty() ? card.text("Address") : own));
     }
     return new ImageIdentity(uuid(), macs);
-  }
-
-  /// VirtualBox's cards. A snapshot's cards are not the machine's.
-  static List<XmlElement> adapters(XmlElement system) {
-    return system.all("Adapter", "Snapshot").stream()
-        .filter(adapter -> adapter.is("enabled"))
-        .toList();
   }
 
   private String mac(String text) {

@@ -7,11 +7,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.model.ImageIdentity;
 import dev.skein.model.Vms;
 import dev.skein.testcluster.Ova;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class OvfDescriptorTest {
   private static final String PLAIN = Ova.descriptor(Ova.Controller.SATA, 64);
@@ -119,6 +122,78 @@ class OvfDescriptorTest {
     assertThat(hardware(ovf)).isEqualTo("sata uefi 67108864 virtio");
     assertThat(ovf.disks()).extracting(OvfDescriptor.Disk::path).containsExactly("a", "", "b");
     assertThat(String.join("\n", ovf.warnings())).contains("TPM", "does not attach every disk");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "vmx-11, debian8_64Guest, uuid, 564DA6D2-1706-6343-dc2d-9959b533a7b3, 564da6d2-1706-6343",
+    "vmx-13, debian8_64Guest, uuid, 564da6d2-1706-6343-dc2d-9959b533a7b3, d2a64d56-0617-4363",
+    "vmx-11, windows8Server64Guest, uuid, 564da6d2-1706-6343-dc2d-9959b533a7b3, d2a64d56-0617-4363",
+    "vmx-07, otherGuest, uuid.bios, 56 4d a6 d2 17 06 63 43-dc 2d 99 59 b5 33 a7 b3,"
+        + " 564da6d2-1706-6343"
+  })
+  void aGuestOfVmwareReadsTheUuidThatItHasRead(
+      String version, String system, String key, String value, String read) {
+    var ovf =
+        machine(
+            "<OperatingSystemSection vmw:osType='%s'/>".formatted(system),
+            item("System", "VirtualSystemType=" + version),
+            item("Item", "ResourceType=17", "Address=0", "HostResource=/disk/a"),
+            item("Item", "ResourceType=10", "AddressOnParent=7", "Address=00:50:56:AB:00:01"),
+            item("Item", "ResourceType=10"),
+            item("EthernetPortItem", "ResourceType=10", "Address=00-0c-29-00-00-03"),
+            "<vmw:Config vmw:key='%s' vmw:value='%s'/>".formatted(key, value));
+    assertThat(ovf.identity())
+        .isEqualTo(ImageIdentity.of(ovf.identity().labels()))
+        .isEqualTo(
+            new ImageIdentity(
+                read + "-dc2d-9959b533a7b3",
+                List.of("00:50:56:ab:00:01", "", "00:0c:29:00:00:03")));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "Debian_64, false, 00112233-4455-6677",
+    "Debian_64, true, 33221100-5544-7766",
+    "Windows10_64, false, 33221100-5544-7766",
+    "Windows10_64, true, 00112233-4455-6677"
+  })
+  void aGuestOfVirtualBoxReadsTheUuidThatItHasRead(String system, boolean little, String read) {
+    var ovf =
+        machine(
+            """
+            <OperatingSystemSection><vbox:OSType>%s</vbox:OSType></OperatingSystemSection>
+            <vbox:Machine uuid="{ffffffff-4455-6677-8899-aabbccddeeff}">
+              <Hardware uuid="{00112233-4455-6677-8899-aabbccddeeff}">
+                <BIOS><SmbiosUuidLittleEndian enabled="%s"/></BIOS>
+                <Network><Adapter slot="0" enabled="true" MACAddress="080027AABB01"/>
+                  <Adapter slot="1" MACAddress="080027AABB02"/>
+                  <Adapter slot="2" enabled="true" MACAddress="080027AABB03"/></Network>
+            </Hardware></vbox:Machine>
+            """
+                .formatted(system, little),
+            item("Item", "ResourceType=17", "HostResource=/disk/a"),
+            item("Item", "ResourceType=10"),
+            item("Item", "ResourceType=10"));
+    assertThat(ovf.identity())
+        .isEqualTo(
+            new ImageIdentity(
+                read + "-8899-aabbccddeeff", List.of("08:00:27:aa:bb:01", "08:00:27:aa:bb:03")));
+  }
+
+  @Test
+  void anInvalidUuidOrMacAddressIsLeftOutWithAWarning() {
+    var ovf =
+        machine(
+            "<vbox:Machine uuid='{1,serial=x}'/>",
+            item("Item", "ResourceType=17", "HostResource=/disk/a"),
+            item("Item", "ResourceType=10", "Address=01:00:5e:00:00:01"));
+    assertThat(ovf.identity().labels()).isEmpty();
+    assertThat(String.join("\n", ovf.warnings())).contains("invalid UUID", "invalid MAC address");
+    assertThatThrownBy(() -> Vms.ofLabels(Map.of("dev.skein.vm.uuid", "1,serial=x")))
+        .hasMessageContaining("dev.skein.vm.uuid must be a UUID");
+    assertThatThrownBy(() -> Vms.ofLabels(Map.of("dev.skein.vm.mac-addresses", ",x")))
+        .hasMessageContaining("dev.skein.vm.mac-addresses has an invalid MAC address 'x'");
   }
 
   @Test

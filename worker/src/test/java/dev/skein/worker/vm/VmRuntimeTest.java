@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.VmIdentity;
 import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources;
@@ -23,6 +24,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -106,6 +108,54 @@ class VmRuntimeTest {
     assertThat(disks.describe()).noneMatch(disk -> disk.getVolume().equals("erp.1"));
   }
 
+  /// The identity of a machine that has run and is removed.
+  private static VmIdentity identityOf(String id, String settings) throws Exception {
+    var uuid = lab.run(task(id, stays, "", settings)).vm().getUuid();
+    var vm = lab.runtime().vm(id);
+    assertThat(vm.qmp().execute("query-uuid").toString()).contains('"' + uuid + '"');
+    var identity = Objects.requireNonNull(vm.identity());
+    lab.runtime().remove(id);
+    return identity;
+  }
+
+  @Test
+  void aKeptDiskIsTheSameComputerInItsNextTaskAlsoIfItHasNoRecordYet() throws Exception {
+    var root = volume("same", "/", 0);
+    var first = identityOf("one", root);
+    var second = identityOf("two", volume("added", "/dev/added", MIB) + root);
+    assertThat(second.getUuid()).isEqualTo(first.getUuid());
+    assertThat(second.getHostname()).isEqualTo("one");
+    assertThat(second.getSlotsMap()).containsAllEntriesOf(first.getSlotsMap());
+
+    var record = data("same").resolve("identity");
+    Files.writeString(record, "nonsense");
+    assertThatThrownBy(() -> lab.run(task("damaged", stays, "", root)))
+        .hasMessageContaining("the file identity of volume same is damaged");
+    lab.runtime().remove("damaged");
+
+    // An older release had the disks that exist before cloud-init's.
+    Files.delete(record);
+    var mounts = root + volume("newer", "/dev/newer", MIB) + volume("added", "/dev/added", MIB);
+    assertThat(identityOf("stored", mounts).getSlotsMap())
+        .containsAllEntriesOf(Map.of("disk0", 6, "/dev/added", 7, "seed", 8, "/dev/newer", 9));
+  }
+
+  @Test
+  void theSlotsOfAGuestThatAnOlderDaemonHasStartedAreRecordedAtItsAdoption() throws Exception {
+    var root = volume("older", "/", 0);
+    lab.run(task("older", stays, "", root + volume("leaves", "/dev/leaves", MIB)));
+    var directory = new VmDirectory(lab.containers.directory.resolve("vm/machines/older"));
+    var note = directory.read();
+    directory.write(new VmDirectory.StateFile(note.uid(), note.status(), note.disks(), null));
+    Files.delete(data("older").resolve("identity"));
+    lab.restart();
+    lab.runtime().remove("older");
+
+    var next = identityOf("newer", root);
+    assertThat(next.getHostname()).isEqualTo("older");
+    assertThat(next.getSlotsMap()).containsEntry("seed", 8);
+  }
+
   @Test
   void aRebootStaysTheSameTask() throws Exception {
     assertThat(boots(task("reboots", lab.image(VmLab.REBOOT_ONCE), "", "")))
@@ -164,8 +214,8 @@ class VmRuntimeTest {
     var spec = task("full", ends, "", volume("full", "/", 0));
     var prepared = lab.fetch(spec).prepare(spec);
     var data = data("full").toString();
-    // The empty layer fits, and no cluster more.
-    Programs.run("mount", List.of("mount", "-t", "tmpfs", "-o", "size=200k", "full", data), "");
+    // The empty layer and the small files fit, and no cluster more.
+    Programs.run("mount", List.of("mount", "-t", "tmpfs", "-o", "size=204k", "full", data), "");
     try {
       var running = prepared.start(StartResources.of(null));
       ContainerLab.await(() -> lab.runtime().warnings().toString().contains("disk is full"));

@@ -119,7 +119,17 @@ public final class TaskListing {
         .field("CurrentState", "CURRENT STATE", this::currentState)
         .field("Error", this::error)
         .field("Ports", TaskListing::hostPorts)
-        .field("Accelerator", task -> Json.text(task, "Status.VM.Accelerator"));
+        .field("Accelerator", task -> Json.text(task, "Status.VM.Accelerator"))
+        .field("UUID", task -> Json.text(task, "Status.VM.UUID"))
+        .field("MacAddresses", "MAC ADDRESSES", TaskListing::macAddresses);
+  }
+
+  private static String macAddresses(JsonElement task) {
+    List<String> addresses = new ArrayList<>();
+    for (JsonElement card : Json.array(task, "Status.VM.Cards")) {
+      addresses.add(Json.text(card, "MacAddress"));
+    }
+    return String.join(",", addresses);
   }
 
   // By name, newest first. Not Comparator.comparing: the startup cache can't hold its lambda.

@@ -125,9 +125,14 @@ class QemuMigratorTest {
         volume("root", "/", 0)
             + volume("extra", "/dev/extra", 64 * MIB)
             + volume("fixed", "/dev/fixed", 64 * MIB).replace("target:", "read_only: true target:");
-    var spec = VmLab.task(ID, source.lab.image(VmLab.HALT), "", mounts);
+    var image = source.lab.image(VmLab.HALT);
+    // The further disks are added later, so their slots don't follow from the spec.
+    source.lab.run(VmLab.task("first", image, "", volume("root", "/", 0)));
+    source.lab.awaitLine("first", "1");
+    source.lab.runtime().remove("first");
+    var spec = VmLab.task(ID, image, "", mounts);
     source.lab.run(spec);
-    source.lab.awaitLine(ID, "1");
+    source.lab.awaitLine(ID, "2");
     var options = Objects.requireNonNull(spec.container());
     order = VolumeOrder.newBuilder().setSourceAddr("127.0.0.1").setSourceName("w1");
     order.getTaskSpecBuilder().setRuntime("vm").setContainerSpec(options.spec());
@@ -195,6 +200,18 @@ class QemuMigratorTest {
       }
     }
 
+    try (var serving = serve("older-target")) {
+      var peer = Peer.newBuilder().setNodeId("source").setAddr("127.0.0.1").setPort(serving.port());
+      var request =
+          VolumeRequest.newBuilder()
+              .setJobId("older-target")
+              .setStream(MachineStream.MACHINE_STREAM_CONTROL);
+      try (var link = target.transfers.link(peer.build(), request.build())) {
+        assertThatThrownBy(link.input()::read).hasMessageContaining("upgrade the target");
+      }
+    }
+    fail();
+
     try (var serving = serve("lost-target")) {
       source.peer = "stranger";
       var peer = Peer.newBuilder().setNodeId("source").setAddr("127.0.0.1").setPort(serving.port());
@@ -240,6 +257,7 @@ class QemuMigratorTest {
     assertThat(target.vm().state()).isEqualTo("running");
     assertThat(source.vm().state()).isEqualTo("postmigrate");
     assertThat(target.shelf().store().users("root")).containsExactly(ID);
+    assertThat(target.vm().identity()).isEqualTo(source.vm().identity());
     assertThat(target.file("root", "notes")).hasContent("kept");
     for (var name : Set.of("extra", "fixed")) {
       assertThat(Files.mismatch(source.file(name, "disk.raw"), target.file(name, "disk.raw")))
@@ -250,6 +268,6 @@ class QemuMigratorTest {
     var spec = target.vm().spec();
     target.lab.runtime().remove(ID);
     target.lab.run(spec);
-    target.lab.awaitLine(ID, "2");
+    target.lab.awaitLine(ID, "3");
   }
 }

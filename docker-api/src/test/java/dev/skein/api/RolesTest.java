@@ -84,6 +84,7 @@ class RolesTest {
       volume.list-cluster | 200 403     403     200
       repository.list     | 200 200     200     200
       repository.inspect  | 404 404     404     404 | any
+      volume-checkpoint.list | 200 403  403     200
       volume-job.list     | 200 403     403     200
       volume-job.inspect  | 404 403     403     404 | any
       stack.list          | 200 200     200     200
@@ -171,7 +172,7 @@ class RolesTest {
       system.df system.doctor token.create token.list token.remove user.create user.inspect
       user.list user.remove user.update view.drain view.last-known volume.create volume.inspect volume.list volume.users
       volume.prune volume.remove volume.move volume.discard volume.recover volume-job.cancel volume.backup
-      volume.failover volume.forget repository.check
+      volume.checkpoint volume.revert volume.failover volume.forget repository.check
       volume.restore volume.snapshots repository.create repository.update repository.remove
       channel.list channel.create channel.remove alert.test alert.mutes alert.mute alert.unmute
       task.migrate swarm.backup.repository swarm.recover

@@ -148,7 +148,7 @@ public final class Vms {
       var id = attachment.getNetworkId();
       var isLan =
           task.getSpec().getNetworksList().stream()
-              .anyMatch(network -> network.getLan() && network.getTarget().equals(id));
+              .anyMatch(network -> network.hasLan() && network.getTarget().equals(id));
       var card = GuestCard.newBuilder().setNetworkId(id).setLan(isLan);
       cards.add(card.setMac(attachment.getMacAddress()).build());
     }

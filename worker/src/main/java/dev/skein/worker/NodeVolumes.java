@@ -10,8 +10,10 @@ import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.KeptDisk;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.VolumeAnswersGrpc;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeNames;
 import dev.skein.proto.v1.VolumeOrders;
+import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeQuestion;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeUsers;
@@ -20,9 +22,11 @@ import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.transfer.NodeTransfers;
+import dev.skein.worker.volume.checkpoint.NodeCheckpoints;
 import dev.skein.worker.volume.copy.RsyncCopier;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
+import dev.skein.worker.volume.job.GuestCheckpoints;
 import dev.skein.worker.volume.job.VmMigrator;
 import dev.skein.worker.volume.job.VolumeJobExecutor;
 import dev.skein.worker.volume.job.VolumeQueryHandler;
@@ -35,6 +39,8 @@ import dev.skein.worker.volume.store.VolumeGuard;
 import dev.skein.worker.volume.store.VolumeStaging;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -42,6 +48,8 @@ import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -87,16 +95,14 @@ final class NodeVolumes implements AutoCloseable {
                 () -> Optional.ofNullable(agent).map(Agent::managers).orElse(List.of()),
                 this::send));
     var staging = staging(config, containers, runtimes.machines()::runs);
+    Function<VolumeJob, VolumeFreezer> freezers =
+        job -> new VolumeFreezer(containers, runtimes.machines(), job, config.clock());
     var parts =
         new VolumeJobExecutor.Parts(
             config.nodeId(),
             staging,
             new RsyncCopier(transfers, config.directory()),
-            new RoundCopier(
-                transfers,
-                staging,
-                leases,
-                job -> new VolumeFreezer(containers, runtimes.machines(), job, config.clock())),
+            new RoundCopier(transfers, staging, leases, freezers),
             leases,
             migrator,
             new ResticBackups(
@@ -104,6 +110,7 @@ final class NodeVolumes implements AutoCloseable {
                 runtimes.machines(),
                 config.directory().resolve("restic"),
                 config.clock()),
+            new NodeCheckpoints(store, new DisksAsFiles(), freezers, config.clock()),
             this::send,
             config.clock(),
             VolumeJobExecutor.PATIENCE);
@@ -111,6 +118,24 @@ final class NodeVolumes implements AutoCloseable {
     questions = new VolumeQueryHandler(site, parts);
     watcher = new VolumeWatcher(containers);
     images = new StandbyImageFetcher(containers);
+  }
+
+  /// Leaves guests' disks to the copy of files, which freezes their VMs.
+  private static final class DisksAsFiles implements GuestCheckpoints {
+    @Override
+    public boolean covers(VolumeJob job) {
+      return false;
+    }
+
+    @Override
+    public Instant take(VolumeJob job, Path directory, Consumer<VolumeProgress> progress) {
+      throw new IllegalStateException("no volume is covered");
+    }
+
+    @Override
+    public void extract(String id, Path kept, Path data, Consumer<VolumeProgress> progress) {
+      throw new IllegalStateException("no volume is covered");
+    }
   }
 
   private static VolumeStaging staging(

@@ -114,6 +114,7 @@ final class StandbyRoundsTest {
                   leases,
                   idle(VmMigrator.class),
                   null,
+                  null,
                   reports::add,
                   clock,
                   VolumeJobExecutor.PATIENCE));

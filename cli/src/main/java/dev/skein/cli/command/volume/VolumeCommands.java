@@ -46,6 +46,12 @@ public final class VolumeCommands {
             "failover",
             "Start a lost node's replica on its standby",
             VolumeFailoverCommand::command),
+        new Entry(
+            "checkpoint",
+            "Keep one instant of volumes on their node",
+            CheckpointCommands::checkpoint),
+        new Entry("checkpoints", "List the checkpoints", CheckpointCommands::checkpoints),
+        new Entry("revert", "Return volumes to a checkpoint", CheckpointCommands::revert),
         new Entry("backup", "Back up a volume", VolumeBackupCommands::backup),
         new Entry("forget", "Remove a backup of a volume", VolumeBackupCommands::forget),
         new Entry("snapshots", "List the backups of volumes", VolumeBackupCommands::snapshots),
@@ -58,9 +64,9 @@ public final class VolumeCommands {
             VolumeMoveCommands::jobs),
         new Entry(
             "cancel", "Undo an unfinished move, backup or restore", VolumeMoveCommands::cancel),
-        new Entry("recover", "Make a volume of an old copy", VolumeMoveCommands::recover),
         new Entry(
-            "discard", "Delete the old copy that a move has left", VolumeMoveCommands::discard));
+            "recover", "Make a volume of an old copy or a checkpoint", VolumeMoveCommands::recover),
+        new Entry("discard", "Delete an old copy or a checkpoint", VolumeMoveCommands::discard));
   }
 
   private static Leaf create() {

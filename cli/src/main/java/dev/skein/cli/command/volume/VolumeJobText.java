@@ -45,6 +45,9 @@ public final class VolumeJobText {
   }
 
   static String type(VolumeJob job) {
+    if (!job.getCheckpointId().isEmpty()) {
+      return "revert";
+    }
     return StandbySettings.isFailover(job) ? "failover" : HumanUnits.word(job.getType());
   }
 
@@ -114,6 +117,22 @@ public final class VolumeJobText {
     if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE) {
       return List.of("Moved %s.".formatted(move(status)));
     }
+    if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT) {
+      return List.of(
+          "Took %s of %s (%s) on %s. To return to it: skein volume revert %s %.12s"
+              .formatted(
+                  checkpoint(job.getId(), job.getCheckpointName()),
+                  volumes(status),
+                  HumanUnits.bytes(job.getBytes()),
+                  status.getSource(),
+                  job.getVolumes(0),
+                  job.getId()));
+    }
+    if (!job.getCheckpointId().isEmpty()) {
+      var checkpoint = checkpoint(job.getCheckpointId(), job.getCheckpointName());
+      return List.of(
+          "Returned %s on %s to %s.".formatted(volumes(status), status.getTarget(), checkpoint));
+    }
     if (StandbySettings.isFailover(job)) {
       return List.of(
           "Failed over %s from %s to %s."
@@ -141,6 +160,11 @@ public final class VolumeJobText {
                 status.getTarget(),
                 id,
                 HumanUnits.words(Times.instant(snapshot.getTime()), now));
+  }
+
+  /// Names a checkpoint, such as `checkpoint 3k9x0c1ab2de (v16)`.
+  static String checkpoint(String id, String name) {
+    return "checkpoint %.12s%s".formatted(id, name.isEmpty() ? "" : " (" + name + ")");
   }
 
   /// Names the result of a restore, such as `data` or `a/b.jpg in data`.

@@ -28,6 +28,7 @@ import dev.skein.proto.v1.VolumeJobStatus;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// `skein volume move`, `jobs`, `cancel`, `recover` and `discard`.
 public final class VolumeMoveCommands {
@@ -94,8 +95,9 @@ public final class VolumeMoveCommands {
   static Leaf jobs() {
     return Leaf.of(
             "[OPTIONS] [JOB]",
-            "List the moves, backups, restores, standbys and failovers of volumes and the"
-                + " migrations of machines, the newest first, or follow one of them to its end.")
+            "List the moves, backups, restores, checkpoints, standbys and failovers of volumes and"
+                + " the migrations of machines, the newest first, or follow one of them to its"
+                + " end.")
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
         .naming(JOBS)
         .examples("skein volume jobs", "skein volume jobs 3k9x")
@@ -155,8 +157,8 @@ public final class VolumeMoveCommands {
   static Leaf discard() {
     return Leaf.of(
             "[OPTIONS] VOLUME|ID",
-            "Delete an old copy that a move or a restore has left, before its time is over. The"
-                + " volume itself stays.")
+            "Delete an old copy that a move or a restore has left, or a checkpoint by its id or"
+                + " name, before its time is over. The volume itself stays.")
         .flags(Flag.string("node", "node", "Node that has the old copy"))
         .naming(VOLUMES)
         .examples("skein volume discard data", "skein volume discard --node w1 data")
@@ -167,8 +169,10 @@ public final class VolumeMoveCommands {
     return Leaf.of(
             "[OPTIONS] COPY|ID VOLUME",
             "Make a new volume of an old copy, such as the discarded disk of a machine, on the node"
-                + " that has the copy.")
-        .flags(Flag.string("node", "node", "Node that has the old copy"))
+                + " that has the copy. A checkpoint is named by its id or name, and stays.")
+        .flags(
+            Flag.string("node", "node", "Node that has the old copy"),
+            Flag.string("volume", "name", "Which of a checkpoint's volumes, if it has several"))
         .naming(VOLUMES)
         .examples("skein volume recover erp.1 erp")
         .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::recoverCopy));
@@ -177,8 +181,12 @@ public final class VolumeMoveCommands {
   private static int recoverCopy(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var name = arguments.name(1);
-    var copy = findCopy(context, arguments, client);
-    var _ = client.post(address(copy).path("/recover").with("name", name).toString(), null);
+    var copy = arguments.has("volume") ? null : findCopy(context, arguments, client);
+    if (copy == null) {
+      return CheckpointCommands.recover(context, arguments, client);
+    }
+    var target = address(copy.getNodeId(), copy.getRetired().getId());
+    var _ = client.post(target.path("/recover").with("name", name).toString(), null);
     context.println(
         "The old copy of %s is the volume %s on %s."
             .formatted(copy.getName(), name, copy.getNode()));
@@ -188,18 +196,21 @@ public final class VolumeMoveCommands {
   private static int discardCopy(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var copy = findCopy(context, arguments, client);
-    var _ = client.delete(address(copy).toString());
+    if (copy == null) {
+      return CheckpointCommands.discard(context, arguments, client);
+    }
+    var _ = client.delete(address(copy.getNodeId(), copy.getRetired().getId()).toString());
     context.println("Deleted the old copy of %s on %s.".formatted(copy.getName(), copy.getNode()));
     return ExitCode.SUCCESS;
   }
 
-  private static RequestTarget address(ClusterVolume copy) {
-    var below =
-        RequestTarget.of("/skein/v1/nodes", copy.getNodeId()).path("/retired-volumes").toString();
-    return RequestTarget.of(below, copy.getRetired().getId());
+  /// Returns the address of an old copy or a checkpoint.
+  static RequestTarget address(String nodeId, String id) {
+    var below = RequestTarget.of("/skein/v1/nodes", nodeId).path("/retired-volumes").toString();
+    return RequestTarget.of(below, id);
   }
 
-  private static ClusterVolume findCopy(
+  private static @Nullable ClusterVolume findCopy(
       CommandContext context, Arguments arguments, EngineClient client) throws IOException {
     var asked = arguments.argument(0);
     var found = ClusterVolumeListing.list(client, arguments.text("node", ""));
@@ -209,9 +220,6 @@ public final class VolumeMoveCommands {
             .filter(ClusterVolume::hasRetired)
             .filter(each -> each.getName().equals(asked) || each.getRetired().getId().equals(asked))
             .toList();
-    if (copies.isEmpty()) {
-      throw new FailureException("no old copy of %s was found".formatted(asked));
-    }
     if (copies.size() > 1) {
       var each =
           copies.stream()
@@ -227,6 +235,6 @@ public final class VolumeMoveCommands {
           "%s has %d old copies: name one of them by its id: %s"
               .formatted(asked, copies.size(), each.collect(Collectors.joining(", "))));
     }
-    return copies.getFirst();
+    return copies.isEmpty() ? null : copies.getFirst();
   }
 }

@@ -10,6 +10,8 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.proto.v1.BindQuery;
 import dev.skein.proto.v1.BindReport;
+import dev.skein.proto.v1.CheckpointList;
+import dev.skein.proto.v1.CheckpointVolumeRequest;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.ClusterVolumesGrpc;
@@ -19,6 +21,7 @@ import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.RecoverVolumeRequest;
+import dev.skein.proto.v1.RevertVolumeRequest;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobQuery;
 import io.grpc.StatusException;
@@ -33,15 +36,23 @@ public record ClusterVolumeEndpoints(ControlClient control) {
 
   public List<Operation<?, ?>> operations() {
     return Operation.needNewLeader(
-        "does not know the nodes' volumes: update skein on all managers",
+        "does not know this operation on volumes: update skein on all managers",
         operation("GET /skein/v1/volumes?name&node", "volume.list-cluster", VIEW)
-            .answers(ClusterVolumeList.class, this::list),
+            .answers(ClusterVolumeList.class, request -> leader().list(query(request))),
         operation("POST /skein/v1/volumes/{name}/move", "volume.move", ADMIN)
             .takes(MoveVolumeRequest.class)
             .answers(VolumeJobList.class, this::move),
         operation("POST /skein/v1/volumes/{name}/failover", "volume.failover", ADMIN)
             .takes(FailoverVolumeRequest.class)
             .answers(VolumeJobList.class, this::failover),
+        operation("POST /skein/v1/volumes/{name}/checkpoint", "volume.checkpoint", ADMIN)
+            .takes(CheckpointVolumeRequest.class)
+            .answers(VolumeJobList.class, this::checkpoint),
+        operation("GET /skein/v1/volume-checkpoints?name&node", "volume-checkpoint.list", VIEW)
+            .answers(CheckpointList.class, request -> leader().listCheckpoints(query(request))),
+        operation("POST /skein/v1/volumes/{name}/revert", "volume.revert", ADMIN)
+            .takes(RevertVolumeRequest.class)
+            .answers(VolumeJobList.class, this::revert),
         operation("POST /skein/v1/tasks/{id}/migrate", "task.migrate", ADMIN)
             .takes(MigrateTaskRequest.class)
             .answers(VolumeJobList.class, this::migrate),
@@ -58,18 +69,27 @@ public record ClusterVolumeEndpoints(ControlClient control) {
         operation("DELETE /skein/v1/nodes/{node}/retired-volumes/{id}", "volume.discard", ADMIN)
             .answersEmpty(204, this::discard),
         operation(
-                "POST /skein/v1/nodes/{node}/retired-volumes/{id}/recover?name",
+                "POST /skein/v1/nodes/{node}/retired-volumes/{id}/recover?name&volume",
                 "volume.recover",
                 ADMIN)
             .answersEmpty(204, this::recover));
   }
 
-  private ClusterVolumeList list(ApiRequest<?> request) throws StatusException {
-    var query =
-        ClusterVolumeQuery.newBuilder()
-            .setName(request.query("name", ""))
-            .setNode(request.query("node", ""));
-    return leader().list(query.build());
+  private static ClusterVolumeQuery query(ApiRequest<?> request) {
+    return ClusterVolumeQuery.newBuilder()
+        .setName(request.query("name", ""))
+        .setNode(request.query("node", ""))
+        .build();
+  }
+
+  private VolumeJobList checkpoint(ApiRequest<CheckpointVolumeRequest> request)
+      throws StatusException {
+    return leader()
+        .checkpoint(request.body().toBuilder().setName(request.parameter("name")).build());
+  }
+
+  private VolumeJobList revert(ApiRequest<RevertVolumeRequest> request) throws StatusException {
+    return leader().revert(request.body().toBuilder().setName(request.parameter("name")).build());
   }
 
   private VolumeJobList move(ApiRequest<MoveVolumeRequest> request) throws StatusException {
@@ -104,7 +124,8 @@ public record ClusterVolumeEndpoints(ControlClient control) {
         RecoverVolumeRequest.newBuilder()
             .setNode(request.parameter("node"))
             .setId(request.parameter("id"))
-            .setName(request.query("name", ""));
+            .setName(request.query("name", ""))
+            .setVolume(request.query("volume", ""));
     var _ = patientLeader().recover(asked.build());
   }
 

@@ -2,6 +2,7 @@ package dev.skein.manager.volume.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import com.google.protobuf.Duration;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.cron.CronException;
 import dev.skein.manager.service.cron.CronSchedule;
@@ -70,13 +71,8 @@ public final class VolumeBackupRules {
       throw invalid("the backup's settings and command exceed the limit of %d bytes", BYTES_MAX);
     }
     checkConsistency(config);
-    var pause = config.getPauseLimit();
-    if (config.hasPauseLimit()
-        && (pause.getSeconds() < 1
-            || pause.getSeconds() > PAUSE_SECONDS_MAX
-            || pause.getNanos() != 0)) {
-      throw invalid(
-          "the backup's pause limit must be whole seconds from 1s to %ds", PAUSE_SECONDS_MAX);
+    if (config.hasPauseLimit()) {
+      checkPauseLimit("backup", config.getPauseLimit());
     }
     if (IntStream.of(
             config.getKeepLast(),
@@ -94,6 +90,14 @@ public final class VolumeBackupRules {
       }
     } else if (!config.getTimezone().isEmpty()) {
       throw invalid("the backup has a time zone, but no schedule");
+    }
+  }
+
+  /// Checks the pause limit of a job, whose kind the message names.
+  public static void checkPauseLimit(String job, Duration pause) throws Rejection {
+    if (pause.getSeconds() < 1 || pause.getSeconds() > PAUSE_SECONDS_MAX || pause.getNanos() != 0) {
+      throw invalid(
+          "the %s's pause limit must be whole seconds from 1s to %ds", job, PAUSE_SECONDS_MAX);
     }
   }
 

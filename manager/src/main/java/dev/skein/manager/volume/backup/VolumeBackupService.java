@@ -176,7 +176,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
               new VolumeFinder(questions)
                   .find(state, request.getName(), request.getNode(), "--node");
           var backup = new Backup(request, node.getId(), ids.next(), clock.instant());
-          return begun(state, mutations.commit(backup).admitted()).build();
+          return VolumeJobViews.begun(state, mutations.commit(backup).admitted()).build();
         });
   }
 
@@ -244,7 +244,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     if (!request.getDryRun() && !admitted.changes().isEmpty()) {
       admitted = mutations.commit(restore).admitted();
     }
-    return begun(state, admitted).addAllProblems(restore.problems).build();
+    return VolumeJobViews.begun(state, admitted).addAllProblems(restore.problems).build();
   }
 
   /// Is planned anew if the state has changed.
@@ -278,15 +278,6 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     ended.stream().distinct().forEach(job -> changes.add(ChangeSets.update(Kinds.VOLUME_JOB, job)));
     jobs.forEach(job -> changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job)));
     return new AdmissionResult(jobs.isEmpty() ? "" : jobs.getFirst().getId(), changes, warnings);
-  }
-
-  private static VolumeJobList.Builder begun(ClusterState state, AdmissionResult admitted) {
-    var list = VolumeJobList.newBuilder().addAllWarnings(admitted.warnings());
-    admitted.changes().stream()
-        .filter(Change::hasCreate)
-        .forEach(
-            change -> list.addJobs(VolumeJobViews.of(state, change.getCreate().getVolumeJob())));
-    return list;
   }
 
   private ClusterState readAsAdmin() throws StatusException, InterruptedException {

@@ -22,6 +22,8 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.BindQuery;
 import dev.skein.proto.v1.BindReport;
+import dev.skein.proto.v1.CheckpointList;
+import dev.skein.proto.v1.CheckpointVolumeRequest;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.ClusterVolumeQuery;
@@ -32,6 +34,7 @@ import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RecoverVolumeRequest;
+import dev.skein.proto.v1.RevertVolumeRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.proto.v1.VolumeJob;
@@ -56,8 +59,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/// Lists the volumes of all nodes and their jobs, and begins moves and migrations. Runs only on the
-/// leader. Each call blocks its own virtual thread.
+/// Lists the volumes of all nodes and their jobs, and begins moves, migrations and checkpoints.
+/// Runs only on the leader. Each call blocks its own virtual thread.
 public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolumesImplBase {
   /// The timeout for a node that measures or deletes many files.
   private static final Duration PATIENCE = Duration.ofMinutes(10);
@@ -242,6 +245,57 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   }
 
   @Override
+  public void checkpoint(CheckpointVolumeRequest request, StreamObserver<VolumeJobList> caller) {
+    UnaryResponse.to(
+        caller,
+        () -> {
+          Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
+          var state = read();
+          var found = inventories(state, request.getNode());
+          var take = new CheckpointRequests.Take(request, found, ids, clock.instant());
+          return VolumeJobViews.begun(state, mutations.commit(take).admitted()).build();
+        });
+  }
+
+  @Override
+  public void listCheckpoints(ClusterVolumeQuery query, StreamObserver<CheckpointList> caller) {
+    UnaryResponse.to(
+        caller,
+        () -> {
+          var state = sight().state();
+          return CheckpointRequests.list(state, inventories(state, query.getNode()), query);
+        });
+  }
+
+  @Override
+  public void revert(RevertVolumeRequest request, StreamObserver<VolumeJobList> caller) {
+    UnaryResponse.to(caller, () -> revert(request));
+  }
+
+  private VolumeJobList revert(RevertVolumeRequest request)
+      throws StatusException, InterruptedException {
+    Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
+    var state = read();
+    var found = inventories(state, "");
+    var query =
+        ClusterVolumeQuery.newBuilder().setName(request.getName()).setNode(request.getNode());
+    var listed = CheckpointRequests.list(state, found, query.build());
+    var chosen = CheckpointRequests.choose(listed, request);
+    var revert = new CheckpointRequests.Revert(chosen, found, ids, clock.instant());
+    var decided = request.getDryRun() ? revert.decide(state) : mutations.commit(revert).admitted();
+    var answer = VolumeJobViews.begun(state, decided).addAllWarnings(listed.getWarningsList());
+    for (var i = 0; i < chosen.size(); i++) {
+      answer.getJobsBuilder(i).setCheckpoint(chosen.get(i));
+    }
+    return answer.build();
+  }
+
+  private VolumeQueries.Inventories inventories(ClusterState state, String node)
+      throws Rejection, InterruptedException {
+    return questions.inventories(VolumeFinder.nodes(state, node), List.of(), VolumeFinder.PATIENCE);
+  }
+
+  @Override
   public void listJobs(VolumeJobQuery query, StreamObserver<VolumeJobList> caller) {
     UnaryResponse.to(caller, () -> jobs(query.getId()));
   }
@@ -307,7 +361,11 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   @Override
   public void recover(RecoverVolumeRequest request, StreamObserver<Empty> caller) {
     var question = VolumeQuestion.newBuilder();
-    question.getRecoverBuilder().setId(request.getId()).setName(request.getName());
+    question
+        .getRecoverBuilder()
+        .setId(request.getId())
+        .setName(request.getName())
+        .setVolume(request.getVolume());
     UnaryResponse.to(caller, () -> askAsAdmin(request.getNode(), question));
   }
 

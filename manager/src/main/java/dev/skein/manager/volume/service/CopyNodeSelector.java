@@ -2,7 +2,6 @@ package dev.skein.manager.volume.service;
 
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.plan.schedule.NodeRequirements;
-import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.volume.session.VolumeQueries;
@@ -35,10 +34,7 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
     if (!Mounts.isName(name)) {
       throw Rejection.invalid("invalid volume name '%s'", name);
     }
-    var nodes =
-        request.getNode().isEmpty()
-            ? List.copyOf(state.nodes().values())
-            : List.of(ObjectLookup.node(state, request.getNode()));
+    var nodes = VolumeFinder.nodes(state, request.getNode());
     var found = questions.inventories(nodes, List.of(), VolumeFinder.PATIENCE);
     var old =
         found.byNode().entrySet().stream()

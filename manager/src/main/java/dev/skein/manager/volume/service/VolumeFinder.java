@@ -30,12 +30,16 @@ public record VolumeFinder(VolumeQueries questions) {
   /// @param flag with which the user can name one
   public Node find(ClusterState state, String name, String nodeRef, String flag)
       throws Rejection, InterruptedException {
-    var nodes =
-        nodeRef.isEmpty()
-            ? List.copyOf(state.nodes().values())
-            : List.of(ObjectLookup.node(state, nodeRef));
+    var nodes = nodes(state, nodeRef);
     return among(
         state, nodes, questions.inventories(nodes, List.of(), PATIENCE), name, nodeRef, flag);
+  }
+
+  /// Returns the node that a user has named, or else all nodes.
+  static List<Node> nodes(ClusterState state, String nodeRef) throws Rejection {
+    return nodeRef.isEmpty()
+        ? List.copyOf(state.nodes().values())
+        : List.of(ObjectLookup.node(state, nodeRef));
   }
 
   /// Works like [#find], once the nodes have answered.

@@ -1,13 +1,16 @@
 package dev.skein.manager.volume.service;
 
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.StandbySettings;
 import dev.skein.model.StandbyText;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobStatus;
 import dev.skein.state.ClusterState;
@@ -47,6 +50,15 @@ public final class VolumeJobViews {
   public static VolumeJobStatus.Builder of(ClusterState state, VolumeJob job, Instant now) {
     var status = of(state, job);
     return job.hasRound() ? status.setRoundAge(Times.proto(StandbyText.age(job, now))) : status;
+  }
+
+  /// Shows the jobs that a request creates, in their order, with its warnings.
+  public static VolumeJobList.Builder begun(ClusterState state, AdmissionResult admitted) {
+    var list = VolumeJobList.newBuilder().addAllWarnings(admitted.warnings());
+    admitted.changes().stream()
+        .filter(Change::hasCreate)
+        .forEach(change -> list.addJobs(of(state, change.getCreate().getVolumeJob())));
+    return list;
   }
 
   private static void addRestart(

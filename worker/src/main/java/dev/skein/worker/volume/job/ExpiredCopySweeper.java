@@ -1,5 +1,7 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.model.Times;
+import dev.skein.worker.volume.store.CheckpointStore;
 import dev.skein.worker.volume.store.InactiveCopies;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
@@ -12,13 +14,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Deletes inactive copies when they expire, and makes old copies of standbys that have no order.
-/// It has a thread only while a copy is going to expire. Thread-safe.
+/// Deletes inactive copies and checkpoints when they expire, and makes old copies of standbys that
+/// have no order. It has a thread only while a copy is going to expire. Thread-safe.
 public final class ExpiredCopySweeper implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ExpiredCopySweeper.class);
   private static final Duration RETRY = Duration.ofMinutes(10);
 
   private final InactiveCopies spares;
+  private final CheckpointStore checkpoints;
   private final StandbyCopies standbys;
   private final InstantSource clock;
   private final Predicate<String> gone;
@@ -29,6 +32,7 @@ public final class ExpiredCopySweeper implements AutoCloseable {
   /// @param gone see [InactiveCopies#sweep]
   public ExpiredCopySweeper(VolumeStaging staging, InstantSource clock, Predicate<String> gone) {
     spares = staging.spares();
+    checkpoints = staging.store().checkpoints();
     standbys = new StandbyCopies(staging);
     this.clock = clock;
     this.gone = gone;
@@ -48,6 +52,7 @@ public final class ExpiredCopySweeper implements AutoCloseable {
     for (Instant next = null; awaitTurn(next); ) {
       try {
         next = spares.sweep(clock.instant(), gone);
+        next = Times.earlier(next, checkpoints.sweep(clock.instant(), gone));
         standbys.sweep(gone);
       } catch (IOException | UncheckedIOException e) {
         LOG.warn("cannot delete an old copy of a volume: {}", e.getMessage());

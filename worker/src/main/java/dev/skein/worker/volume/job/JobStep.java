@@ -26,6 +26,8 @@ public enum JobStep {
   /// Lists the containers again while [#SEAL] waits for them. No phase lists this step.
   INSPECT,
   BACK_UP,
+  /// Takes the checkpoint, unless it is complete.
+  CHECKPOINT,
   /// Makes the staging directory, which keeps others from creating the volumes. Fails if a name is
   /// taken, unless the job replaces that volume. A job with a standby accepts an unused volume.
   RESERVE,
@@ -33,6 +35,8 @@ public enum JobStep {
   PULL,
   /// Reads the snapshots, unless the staging directory is complete.
   RESTORE,
+  /// Copies from the checkpoint, unless the staging directory is complete.
+  REVERT,
   /// Writes the staging directory to the disk and marks it as complete. From then on it may be the
   /// only copy, so it stays even if no order names it.
   COMPLETE,
@@ -46,7 +50,7 @@ public enum JobStep {
   UNSEAL,
   /// Applies a backup's retention, which changes nothing on the node.
   TIDY,
-  /// Deletes the staging directory.
+  /// Deletes the staging directory, or the checkpoint that the job was taking.
   DISCARD,
   /// Waits until the target's disks follow each write of the guest.
   MIRROR,
@@ -95,10 +99,16 @@ public enum JobStep {
   private static final Set<JobStep> ON_SHELF =
       EnumSet.of(CHECK, SEAL, RESERVE, SYNC, MARK, RETIRE, PLACE, UNSEAL, DISCARD);
 
+  /// The steps that a complete staging directory makes needless.
+  static final Set<JobStep> FILLING = Set.of(PULL, RESTORE, REVERT);
+
   /// Returns a node's steps in the job's present phase, in their order.
   public static List<JobStep> of(VolumeJob job, String nodeId) {
     if (StandbySettings.isStandby(job)) {
       return StandbySteps.ofStandby(job, nodeId);
+    }
+    if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT) {
+      return ofCheckpoint(job);
     }
     var steps = new ArrayList<JobStep>();
     if (migrates(job)) {
@@ -124,7 +134,7 @@ public enum JobStep {
 
   /// Returns whether the job stops the tasks and seals the volumes at some time.
   static boolean stops(VolumeJob job) {
-    return job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
+    return !job.getTargetNodeId().isEmpty()
         || job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP;
   }
 
@@ -158,6 +168,14 @@ public enum JobStep {
 
   static boolean hasPlaced(VolumeJob job) {
     return job.getTargetDoneValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE;
+  }
+
+  private static List<JobStep> ofCheckpoint(VolumeJob job) {
+    return switch (job.getPhase()) {
+      case VOLUME_JOB_PHASE_COPYING -> List.of(CHECK, CHECKPOINT);
+      case VOLUME_JOB_PHASE_FAILED -> List.of(DISCARD);
+      default -> List.of();
+    };
   }
 
   private static List<JobStep> ofBackup(VolumeJob job) {
@@ -195,10 +213,11 @@ public enum JobStep {
   }
 
   private static List<JobStep> ofTarget(VolumeJob job) {
+    var read = job.getCheckpointId().isEmpty() ? RESTORE : REVERT;
     var moves = job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE;
     return switch (job.getPhase()) {
       case VOLUME_JOB_PHASE_COPYING ->
-          moves ? List.of(RESERVE, PULL) : List.of(RESERVE, RESTORE, COMPLETE);
+          moves ? List.of(RESERVE, PULL) : List.of(RESERVE, read, COMPLETE);
       case VOLUME_JOB_PHASE_FINISHING -> moves ? List.of(RESERVE, PULL, COMPLETE) : List.of();
       case VOLUME_JOB_PHASE_SWITCHING, VOLUME_JOB_PHASE_DONE ->
           hasPlaced(job) ? List.of() : List.of(PLACE);

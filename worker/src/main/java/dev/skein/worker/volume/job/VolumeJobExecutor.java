@@ -42,6 +42,7 @@ public final class VolumeJobExecutor implements AutoCloseable {
       StandbyLeases leases,
       VmMigrator migrator,
       BackupEngine backups,
+      CheckpointEngine checkpoints,
       Consumer<VolumeReport> reports,
       InstantSource clock,
       Duration patience) {}

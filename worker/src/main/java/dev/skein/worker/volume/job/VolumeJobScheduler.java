@@ -88,9 +88,12 @@ public final class VolumeJobScheduler {
     return closed && jobs.isEmpty();
   }
 
-  /// Returns whether a job has an order or still works, or is the standby of such a job.
+  /// Returns whether a job has an order or still works, or is the standby or the checkpoint of such
+  /// a job.
   boolean isOrdered(String jobId) {
-    return jobs.containsKey(jobId) || takersOf(jobId).findAny().isPresent();
+    return jobs.containsKey(jobId)
+        || takersOf(jobId).findAny().isPresent()
+        || jobs.values().stream().anyMatch(other -> other.job.getCheckpointId().equals(jobId));
   }
 
   /// Returns whether it is certain that the job has no order and does not work.

@@ -262,10 +262,7 @@ final class VolumeJobStateMachine {
       switch (end) {
         case VolumeJobEvent.Succeeded(var result) -> succeeded(result);
         case VolumeJobEvent.Reserved(var complete) ->
-            proceed(
-                rest()
-                    .filter(
-                        step -> !complete || (step != JobStep.PULL && step != JobStep.RESTORE)));
+            proceed(rest().filter(step -> !complete || !JobStep.FILLING.contains(step)));
         case VolumeJobEvent.Inspected(var volumes) -> inspected(volumes);
         case VolumeJobEvent.Applied(var round) -> applied(round);
         // The last round of a move needs no freeze.

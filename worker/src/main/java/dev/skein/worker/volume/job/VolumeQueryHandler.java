@@ -2,6 +2,7 @@ package dev.skein.worker.volume.job;
 
 import dev.skein.host.file.DiskSpace;
 import dev.skein.proto.v1.InventoryQuestion;
+import dev.skein.proto.v1.RecoverQuestion;
 import dev.skein.proto.v1.StoredVolume;
 import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.VolumeInventory;
@@ -22,12 +23,14 @@ public final class VolumeQueryHandler implements AutoCloseable {
   private final VolumeJobExecutor site;
   private final VolumeStaging staging;
   private final BackupEngine backups;
+  private final CheckpointEngine checkpoints;
   private final VolumeSizes sizes;
 
   public VolumeQueryHandler(VolumeJobExecutor site, VolumeJobExecutor.Parts parts) {
     this.site = site;
     staging = parts.staging();
     backups = parts.backups();
+    checkpoints = parts.checkpoints();
     sizes = new VolumeSizes(parts.clock());
   }
 
@@ -40,15 +43,8 @@ public final class VolumeQueryHandler implements AutoCloseable {
         case BINDS -> answer.addAllBinds(SeedPreviews.of(staging.store(), question.getBinds()));
         case CHECK -> backups.check(question.getCheck());
         case FORGET -> backups.forget(question.getForget());
-        case DISCARD -> {
-          staging.spares().discard(question.getDiscard(), site::isOrdered);
-          staging.store().disksChanged();
-          site.sweep();
-        }
-        case RECOVER -> {
-          var asked = question.getRecover();
-          staging.store().disks().recover(asked.getId(), asked.getName(), site::isOrdered);
-        }
+        case DISCARD -> discard(question.getDiscard());
+        case RECOVER -> recover(question.getRecover());
         case SET_ASIDE -> staging.store().setAsideUnlessUsed(question.getSetAside());
         case QUESTION_NOT_SET -> answer.setError("this node is too old for the question");
       }
@@ -56,6 +52,24 @@ public final class VolumeQueryHandler implements AutoCloseable {
       answer.setError(String.valueOf(e.getMessage()));
     }
     return answer.setId(question.getId()).build();
+  }
+
+  private void discard(String id) throws IOException {
+    if (staging.store().checkpoints().find(id).isPresent()) {
+      staging.store().checkpoints().discard(id);
+    } else {
+      staging.spares().discard(id, site::isOrdered);
+      staging.store().disksChanged();
+      site.sweep();
+    }
+  }
+
+  private void recover(RecoverQuestion asked) throws IOException, InterruptedException {
+    if (asked.getVolume().isEmpty()) {
+      staging.store().disks().recover(asked.getId(), asked.getName(), site::isOrdered);
+    } else {
+      checkpoints.recover(asked);
+    }
   }
 
   private VolumeInventory inventory(InventoryQuestion question)
@@ -75,6 +89,7 @@ public final class VolumeQueryHandler implements AutoCloseable {
     var room = DiskSpace.of(root);
     return inventory
         .addAllRetired(staging.spares().list(site::isOrdered))
+        .addAllCheckpoints(staging.store().checkpoints().list())
         .setFreeBytes(room.bytes().free())
         .setFreeFiles(room.inodes().free())
         .build();

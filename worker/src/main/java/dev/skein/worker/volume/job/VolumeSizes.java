@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /// Measures volumes with `du`, which counts a hard link once and a hole not at all, and remembers
 /// the results. Measures only when asked. Thread-safe.
-final class VolumeSizes implements AutoCloseable {
+public final class VolumeSizes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeSizes.class);
 
   /// A volume that takes longer queues with the large ones, so that it holds up no small one.
@@ -95,6 +95,15 @@ final class VolumeSizes implements AutoCloseable {
       return false;
     } finally {
       places.release();
+    }
+  }
+
+  /// Measures any directory at once.
+  public static long bytes(Path directory) throws IOException, InterruptedException {
+    try {
+      return du(directory, "--block-size=1", SLOW);
+    } catch (TimeoutException e) {
+      throw new IOException("measuring " + directory + " takes too long", e);
     }
   }
 

@@ -43,9 +43,11 @@ final class VolumeStepExecutor {
       case INSPECT -> {}
       case BACK_UP ->
           result.mergeFrom(backups.backUp(order, staging.store().directory(), progress));
+      case CHECKPOINT -> result.setBytes(parts.checkpoints().take(job, progress));
       case RESERVE -> staging.reserve(job);
       case PULL -> result.setBytes(parts.copier().pull(order, staging.staging(job), progress));
       case RESTORE -> result.mergeFrom(backups.restore(order, staging.staging(job), progress));
+      case REVERT -> parts.checkpoints().revert(job, staging.staging(job), progress);
       case COMPLETE -> staging.complete(job);
       case RETIRE -> staging.retire(order);
       case PLACE -> {

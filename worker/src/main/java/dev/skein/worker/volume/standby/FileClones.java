@@ -49,10 +49,15 @@ final class FileClones {
     this.volumes = volumes;
     this.work = work;
     this.budget = budget;
-    try (var probe = new OpenFile(Files.createFile(work.resolve("probe")))) {
-      hasReflinks = probe.cloneTo(work.resolve("probe-clone"), 0, 0);
-    }
+    hasReflinks = workIn(work);
     clonesAhead = Files.getFileStore(work).type().equals("xfs");
+  }
+
+  /// Returns whether a directory's file system has reflinks. Leaves two empty files there.
+  static boolean workIn(Path directory) throws IOException {
+    try (var probe = new OpenFile(Files.createFile(directory.resolve("probe")))) {
+      return probe.cloneTo(directory.resolve("probe-clone"), 0, 0);
+    }
   }
 
   /// Forgets the choices of an earlier live pass.

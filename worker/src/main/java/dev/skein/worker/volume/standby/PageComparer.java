@@ -11,8 +11,12 @@ import dev.skein.proto.v1.RoundRecord;
 import dev.skein.worker.volume.standby.RoundSender.Watch;
 import java.io.IOException;
 import java.lang.foreign.Arena;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -29,13 +33,20 @@ final class PageComparer implements AutoCloseable {
   private static final long STRETCH_BYTES = 16L * CHUNK_BYTES;
 
   private final RoundIndex index;
+  private final @Nullable Path clonesInto;
+
+  /// The files that could not be cloned. The receiver may still be writing their pages.
+  private final Set<Long> unclonable = new HashSet<>();
+
   private final Arena arena = Arena.ofShared();
   private final List<PageReader> readers = new ArrayList<>();
   private final ExecutorService helpers =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("standby").factory());
 
-  PageComparer(RoundIndex index) {
+  /// @param clonesInto where a receiver on the same file system takes clones in place of pages
+  PageComparer(RoundIndex index, @Nullable Path clonesInto) {
     this.index = index;
+    this.clonesInto = clonesInto;
   }
 
   /// Whether the target has this version of the file, perhaps under another name.
@@ -51,6 +62,10 @@ final class PageComparer implements AutoCloseable {
   /// @param isUrgent whether to use all cores
   void compare(RoundEntry entry, OpenFile file, RecordWriter out, boolean isUrgent, Watch watch)
       throws IOException {
+    if (isCloned(entry, file)) {
+      watch.tick();
+      return;
+    }
     var size = entry.getSize();
     var cores = Math.min(Runtime.getRuntime().availableProcessors(), THREADS_MAX);
     var threads = isUrgent ? Math.clamp(Math.ceilDiv(size, STRETCH_BYTES), 1, cores) : 1;
@@ -70,6 +85,22 @@ final class PageComparer implements AutoCloseable {
     if (failure != null) {
       throw failure;
     }
+  }
+
+  /// A clone has no checksums, so the pages that may follow it are compared with an empty file.
+  private boolean isCloned(RoundEntry entry, OpenFile file) throws IOException {
+    if (clonesInto == null || unclonable.contains(entry.getId())) {
+      return false;
+    }
+    var clone = clonesInto.resolve(PageWriter.name(entry.getId()));
+    Files.deleteIfExists(clone);
+    if (file.cloneTo(clone, 0, 0)) {
+      index.add(entry.getId(), stamp(entry), 0);
+      return true;
+    }
+    Files.delete(clone);
+    unclonable.add(entry.getId());
+    return false;
   }
 
   private final class Comparison {

@@ -50,7 +50,12 @@ public final class RoundSender {
   ///
   /// @param settling the age at which a ctime is settled
   /// @param readBudget how many bytes of large files a freeze reads although it could clone them
-  record Limits(Duration settling, long readBudget) {
+  /// @param incoming the receiver's directory for new files, if it is on the same file system
+  record Limits(Duration settling, long readBudget, @Nullable Path incoming) {
+    Limits(Duration settling, long readBudget) {
+      this(settling, readBudget, null);
+    }
+
     static Limits standard() {
       var cores = Math.min(Runtime.getRuntime().availableProcessors(), READING_CORES_MAX);
       return new Limits(FileStatus.SETTLED, cores * READ_BYTES_PER_CORE);
@@ -109,7 +114,7 @@ public final class RoundSender {
     answer(in, out, null);
   }
 
-  private void answer(InputStream input, OutputStream output, @Nullable Pause pause)
+  void answer(InputStream input, OutputStream output, @Nullable Pause pause)
       throws IOException, InterruptedException {
     var in = new RecordReader(input);
     var out = new RecordWriter(output);
@@ -155,10 +160,11 @@ public final class RoundSender {
     var scanner = new VolumeScanner(volumes, names);
     var work = spool.resolve("work");
     DurableFile.createDirectories(spool);
+    var clonesInto = limits.incoming != null && FileClones.workIn(spool) ? limits.incoming : null;
     try (var index = new RoundIndex(spool, known);
-        var comparer = new PageComparer(index)) {
+        var comparer = new PageComparer(index, clonesInto)) {
       var offer = RoundOffer.newBuilder().setSeed(index.seed()).setAnew(index.isAnew());
-      if (index.isAnew()) {
+      if (index.isAnew() && clonesInto == null) {
         offer.setAllocatedBytes(scanner.allocatedBytes(RoundSender::checkInterrupt));
       }
       out.send(RoundRecord.newBuilder().setOffer(offer));

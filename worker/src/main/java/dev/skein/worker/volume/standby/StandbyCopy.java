@@ -136,6 +136,10 @@ public final class StandbyCopy {
     return files.volumes();
   }
 
+  Path incoming() {
+    return files.incoming();
+  }
+
   /// Returns an empty result if the file is missing.
   private static RoundResult read(Path file) throws IOException {
     try {

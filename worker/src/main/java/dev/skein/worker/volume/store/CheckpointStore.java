@@ -27,16 +27,17 @@ public final class CheckpointStore {
   private final Path area;
   private final DurableChanges disk = new DurableChanges();
   private final InactiveCopies spares;
-  private final Runnable wakeSweeper;
+  private final Runnable changed;
   private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
   /// Has a checkpoint's id once for each of its readers.
   private final List<String> read = new ArrayList<>();
 
-  CheckpointStore(Path root, Runnable wakeSweeper) {
+  /// @param changed describes the node anew, and wakes the sweeper
+  CheckpointStore(Path root, Runnable changed) {
     area = root.resolve(AREA);
     spares = new InactiveCopies(root, disk);
-    this.wakeSweeper = wakeSweeper;
+    this.changed = changed;
   }
 
   /// Adds a listener that hears, on any thread, that a complete or incomplete checkpoint has gone.
@@ -91,6 +92,7 @@ public final class CheckpointStore {
   public void complete(VolumeCheckpoint checkpoint) throws IOException {
     disk.syncTree(area.resolve(checkpoint.getId()));
     disk.write(description(checkpoint.getId()), checkpoint.toByteArray());
+    changed.run();
   }
 
   /// A checkpoint that neither expires nor can be discarded until this is closed.
@@ -112,11 +114,28 @@ public final class CheckpointStore {
     return new Reading(checkpoint, area.resolve(id), () -> endReading(id));
   }
 
+  /// Returns an empty directory beside the checkpoints. Once it is closed, or after a crash, it is
+  /// swept as an incomplete checkpoint.
+  public Reading scratch() throws IOException {
+    Path directory;
+    synchronized (this) {
+      directory = Files.createTempDirectory(area, "scratch-");
+      read.add(String.valueOf(directory.getFileName()));
+    }
+    Runnable end = () -> endReading(String.valueOf(directory.getFileName()));
+    return new Reading(VolumeCheckpoint.getDefaultInstance(), directory, end);
+  }
+
+  /// Returns the directory that has `NAME/_data` for each of a checkpoint's volumes.
+  Path directory(String id) {
+    return area.resolve(id);
+  }
+
   private void endReading(String id) {
     synchronized (this) {
       read.remove(id);
     }
-    wakeSweeper.run();
+    changed.run();
   }
 
   /// Deletes a checkpoint, complete or not, unless it is being read. Returns whether it is gone.
@@ -129,7 +148,15 @@ public final class CheckpointStore {
     }
     spares.delete(area.resolve(id));
     listeners.forEach(Runnable::run);
+    changed.run();
     return true;
+  }
+
+  /// Deletes a checkpoint for a user.
+  public void discard(String id) throws IOException {
+    if (!delete(id)) {
+      throw new IOException("checkpoint %.12s is being read: try again afterwards".formatted(id));
+    }
   }
 
   /// Deletes the expired checkpoints and the incomplete ones.

@@ -25,8 +25,8 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps the disks of ended VMs and system containers as old copies, which are named after
-/// their replicas, and makes volumes of old copies. Thread-safe; calls block.
+/// Keeps the disks of ended VMs and system containers as old copies, which are named after their
+/// replicas, and makes volumes of old copies. Thread-safe; calls block.
 public final class DiscardedDisks {
   private static final Logger LOG = LoggerFactory.getLogger(DiscardedDisks.class);
   private static final String DATA = "_data";
@@ -181,12 +181,10 @@ public final class DiscardedDisks {
       throws IOException {
     Mounts.checkName(volume);
     var copy = spares.list(ordered).stream().filter(each -> each.getId().equals(id)).findAny();
-    if (copy.isEmpty() || store.exists(volume)) {
-      throw new IOException(
-          copy.isEmpty()
-              ? "no such retired volume: " + id
-              : "a volume %s exists already: choose another name".formatted(volume));
+    if (copy.isEmpty()) {
+      throw new IOException("no such retired volume: " + id);
     }
+    store.requireFreeName(volume);
     store.create(CreateVolumeRequest.newBuilder().setName(volume).build());
     fill(volume, copy.get());
   }
@@ -203,7 +201,7 @@ public final class DiscardedDisks {
     store.disksChanged();
   }
 
-  /// The disks in the node's volumes and old copies.
+  /// The disks in the node's volumes, old copies and checkpoints.
   public List<KeptDisk> describe() throws IOException {
     var found = new LinkedHashSet<KeptDisk>();
     for (var name : store.names()) {
@@ -214,6 +212,14 @@ public final class DiscardedDisks {
           Path.of(copy.getPath()),
           KeptDisk.newBuilder().setVolume(copy.getName()).setOldCopy(true),
           found);
+    }
+    for (var checkpoint : store.checkpoints().list()) {
+      for (var name : checkpoint.getVolumesList()) {
+        describe(
+            store.checkpoints().directory(checkpoint.getId()).resolve(name),
+            KeptDisk.newBuilder().setVolume(name).setOldCopy(true),
+            found);
+      }
     }
     return List.copyOf(found);
   }

@@ -104,7 +104,11 @@ public final class InactiveCopies {
   /// Whether a directory of volumes may have copies to sweep.
   public static boolean wereEverIn(Path root) {
     return Stream.of(
-            RETIRED, VolumeGuard.STAGING, StandbyDirectories.COPIES, StandbyDirectories.SPOOLS)
+            RETIRED,
+            VolumeGuard.STAGING,
+            StandbyDirectories.COPIES,
+            StandbyDirectories.SPOOLS,
+            CheckpointStore.AREA)
         .anyMatch(area -> Files.exists(root.resolve(area)));
   }
 

@@ -358,9 +358,10 @@ public final class VolumeStaging {
     disk.write(copies.resolve(InactiveCopies.KEPT), times.build().toByteArray());
   }
 
-  /// Deletes the staging directory of a job that has failed.
+  /// Deletes the staging directory or the checkpoint of a job that has failed.
   public void discard(VolumeJob job) throws IOException {
     Mounts.checkName(job.getId());
     spares.delete(staging(job));
+    store.checkpoints().discard(job.getId());
   }
 }

@@ -70,7 +70,7 @@ public final class VolumeStore {
     this.clock = clock;
     guard = new VolumeGuard(root);
     disks = new DiscardedDisks(this, clock);
-    checkpoints = new CheckpointStore(root, () -> setAside.run());
+    checkpoints = new CheckpointStore(root, this::disksChanged);
   }
 
   public CheckpointStore checkpoints() {
@@ -185,6 +185,28 @@ public final class VolumeStore {
           AtomicFile.rename(content, data);
           return data;
         });
+  }
+
+  /// Throws if the node has a volume of that name.
+  public void requireFreeName(String name) throws IOException {
+    if (exists(name)) {
+      throw new IOException("a volume %s exists already: choose another name".formatted(name));
+    }
+  }
+
+  /// Makes a new volume whose content is this directory, which must be on the same file system.
+  public void createWith(String name, Path content) throws IOException {
+    var disk = new DurableChanges();
+    disk.syncTree(content);
+    exclusively(
+        name,
+        () -> {
+          requireFreeName(name);
+          disk.rename(content, Path.of(make(description(name)).getMountpoint()));
+          guard.created(name);
+          return name;
+        });
+    disksChanged();
   }
 
   /// Gives a replica the anonymous volume that would end with its task, unless the replica has a

@@ -216,6 +216,7 @@ class VolumeJobExecutorTest {
                     (_, _, _) -> null),
             scripted,
             scripted,
+            null,
             reports::add,
             clock,
             Duration.ofMillis(700));

@@ -7,12 +7,13 @@ import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/// The volumes that are VMs' disks. A task holds its volumes until it is removed, as a
-/// container does, but only one VM at a time may open a volume. Thread-safe.
+/// The volumes that are VMs' disks. A task holds its volumes until it is removed, as a container
+/// does, but only one VM at a time may open a volume. Thread-safe.
 final class DiskVolumes {
   private final VolumeStore store;
 
@@ -43,7 +44,16 @@ final class DiskVolumes {
         name, Files.createDirectories(volumes.resolve(name).resolve("_data")));
   }
 
-  void open(String taskId, Set<String> volumes) throws RuntimeRejection {
+  /// Runs short work on disks that no VM has open. VMs that start meanwhile wait for it.
+  synchronized void whileClosed(List<String> volumes, DiskSnapshot.Work work)
+      throws IOException, InterruptedException {
+    if (volumes.stream().anyMatch(opened::containsKey)) {
+      throw new IOException("the machine is starting or stopping: try again later");
+    }
+    work.run();
+  }
+
+  synchronized void open(String taskId, Set<String> volumes) throws RuntimeRejection {
     for (var volume : volumes) {
       var other = opened.putIfAbsent(volume, taskId);
       if (other != null) {

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /// have written to a volume, so nothing in one is trusted and no link is followed. For one thread.
 final class VmDiskFiles implements AutoCloseable {
   /// The name of the disk's file in a volume that is a further disk.
-  private static final String DATA = "disk.raw";
+  static final String DATA = "disk.raw";
 
   private static final String PINS = BaseImageRecord.FILE;
   private static final int PINS_BYTES_MAX = 4096;
@@ -237,7 +237,7 @@ final class VmDiskFiles implements AutoCloseable {
   }
 
   /// Returns a path that other processes can open in place of a handle's own.
-  private static Path shared(Path handle) {
+  static Path shared(Path handle) {
     return Path.of("/proc/" + ProcessHandle.current().pid(), "fd").resolve(handle.getFileName());
   }
 

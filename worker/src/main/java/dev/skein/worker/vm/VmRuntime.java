@@ -64,6 +64,7 @@ public final class VmRuntime implements TaskRuntime {
   private final VmImages images;
   private final VolumeStore store;
   private final DiskVolumes volumes;
+  private final VmCheckpoints checkpoints;
   private final InstantSource clock;
   private final Qemu qemu = new Qemu(VmDirectory.SHARED);
   private final Map<String, RunningVm> vms = new ConcurrentHashMap<>();
@@ -91,7 +92,12 @@ public final class VmRuntime implements TaskRuntime {
     this.clock = clock;
     store = containers.volumes();
     volumes = new DiskVolumes(store);
+    checkpoints = new VmCheckpoints(vms, store, volumes, clock);
     images = new VmImages(containers, id -> !Files.notExists(directory(id).path()));
+  }
+
+  public VmCheckpoints checkpoints() {
+    return checkpoints;
   }
 
   /// Sets whether VMs may run without KVM.
@@ -267,6 +273,7 @@ public final class VmRuntime implements TaskRuntime {
       watch(vm);
       vm.awaitMonitor();
       vm.begin();
+      checkpoints.tidyLater(vm);
       return vm;
     } catch (IOException | RuntimeException | RuntimeRejection e) {
       // The log stays, with QEMU's reason.
@@ -372,6 +379,7 @@ public final class VmRuntime implements TaskRuntime {
         }
         vm.attendLater();
         vm.fileSystems(clock).thawLater();
+        checkpoints.adopt(vm);
       }
       watch(vm);
       if (has(id)) {

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Has a guest write its caches to its disks and hold its writes back while its VM is frozen.
-/// Every request to freeze is followed by a thaw, even one without an answer. Thread-safe.
+/// Has a guest write its caches to its disks and hold its writes back while its VM is frozen. Every
+/// request to freeze is followed by a thaw, even one without an answer. Thread-safe.
 public final class FileSystemFreeze {
   private static final Logger LOG = LoggerFactory.getLogger(FileSystemFreeze.class);
   static final String THAW = "guest-fsfreeze-thaw";
@@ -61,6 +61,19 @@ public final class FileSystemFreeze {
     }
   }
 
+  /// Freezes the file systems if that is possible, and thaws them after the work.
+  public <T> T during(Call<T> work) throws IOException {
+    latest = new Object();
+    var guard = begin();
+    try {
+      return work.get();
+    } finally {
+      if (guard != null) {
+        thawAfter(null, guard);
+      }
+    }
+  }
+
   /// @return the guard; null if the guest was not asked
   private @Nullable Process begin() {
     Process guard = null;
@@ -72,7 +85,7 @@ public final class FileSystemFreeze {
         throw new IOException("its guest agent has not answered the last thaw");
       }
       Files.write(note, new byte[0]);
-      guard = ThawGuard.start(socket);
+      guard = ThawGuard.start(ThawGuard.class, socket);
       problem =
           agent.count("guest-fsfreeze-freeze", LIMIT) > 0
               ? ""

@@ -7,12 +7,13 @@ import java.time.Duration;
 
 /// A process that thaws a guest's file systems when its input ends, which it does when the daemon
 /// dies. The daemon kills it after its own thaw.
-final class ThawGuard {
+public final class ThawGuard {
   private static final Duration LIMIT = Duration.ofMinutes(10);
 
   private ThawGuard() {}
 
-  static Process start(Path socket) throws IOException {
+  /// Starts a guard, which is this class or another one with such a `main`.
+  public static Process start(Class<?> guard, Path socket) throws IOException {
     var java = Path.of(System.getProperty("java.home", ""), "bin", "java").toString();
     var classes = System.getProperty("java.class.path", "");
     return new ProcessBuilder(
@@ -24,7 +25,7 @@ final class ThawGuard {
             "-XX:-UsePerfData",
             "-cp",
             classes,
-            ThawGuard.class.getName(),
+            guard.getName(),
             socket.toString())
         .redirectOutput(ProcessBuilder.Redirect.DISCARD)
         .redirectError(ProcessBuilder.Redirect.DISCARD)

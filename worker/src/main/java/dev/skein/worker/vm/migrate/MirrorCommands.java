@@ -1,14 +1,11 @@
 package dev.skein.worker.vm.migrate;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
 import dev.skein.proto.v1.VolumeProgress;
-import dev.skein.worker.vm.Qmp;
+import dev.skein.worker.vm.BlockJobs;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.VmDisk;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
@@ -74,7 +71,7 @@ final class MirrorCommands {
   }
 
   static VolumeProgress progress(RunningVm vm) throws IOException {
-    var jobs = own(vm, "query-block-jobs", "device");
+    var jobs = mirrors(vm).running();
     return VolumeProgress.newBuilder()
         .setActivity("copying disks")
         .setBytesDone(jobs.stream().mapToLong(job -> job.get("offset").getAsLong()).sum())
@@ -82,40 +79,20 @@ final class MirrorCommands {
         .build();
   }
 
-  private static List<JsonObject> own(RunningVm vm, String query, String key) throws IOException {
-    return vm.qmp().execute(query).getAsJsonArray().asList().stream()
-        .map(JsonElement::getAsJsonObject)
-        .filter(each -> each.get(key).getAsString().startsWith(PREFIX))
-        .toList();
+  private static BlockJobs mirrors(RunningVm vm) {
+    return new BlockJobs(vm, name -> name.startsWith(PREFIX));
   }
 
   /// Ends a migration at whatever step it is, continues the guest, and removes the mirrors. Their
   /// streams must be closed.
   static void undo(RunningVm vm) throws IOException {
-    var qmp = vm.qmp();
-    qmp.execute("migrate_cancel");
+    vm.qmp().execute("migrate_cancel");
     await(() -> ENDED.contains(status(vm)) && !vm.state().equals("finish-migrate"));
     vm.release();
     if (Set.of("paused", "postmigrate").contains(vm.state())) {
       vm.resume();
     }
-    await(
-        () -> {
-          try {
-            for (var job : own(vm, "query-block-jobs", "device")) {
-              qmp.execute(
-                  "block-job-cancel",
-                  Map.of("device", job.get("device").getAsString(), "force", true));
-            }
-            for (var node : own(vm, "query-named-block-nodes", "node-name")) {
-              qmp.execute("blockdev-del", Map.of("node-name", node.get("node-name").getAsString()));
-            }
-            return true;
-          } catch (Qmp.Refusal e) {
-            // A job has ended meanwhile, or has not yet released its node.
-            return false;
-          }
-        });
+    await(mirrors(vm)::remove);
   }
 
   private static String status(RunningVm vm) throws IOException {

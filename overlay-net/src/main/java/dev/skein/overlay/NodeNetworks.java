@@ -1,5 +1,11 @@
 package dev.skein.overlay;
 
+import dev.skein.model.Lans;
+import dev.skein.proto.v1.NodeInterface;
+import dev.skein.proto.v1.NetworkPeer;
+import dev.skein.proto.v1.GuestCard;
+import dev.skein.overlay.wiring.IpArguments;
+import dev.skein.overlay.wiring.NetworkErrors;
 import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
@@ -70,6 +76,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private volatile NetworkTable served = NetworkTable.EMPTY;
 
   private Consumer<NetworkTable> listener = _ -> {};
+  private final NetworkErrors errors = new NetworkErrors();
+  private volatile List<NodeInterface> interfaces = List.of();
+  private volatile Runnable onChange = () -> {};
   private volatile boolean closed;
 
   /// Tries what the machine can do and reads what an earlier daemon left. Call [#adopt] for each
@@ -100,6 +109,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
               });
     }
     renewKey();
+    listInterfaces();
     keeper = Thread.ofPlatform().name("networks").daemon().unstarted(this::keep);
   }
 
@@ -138,9 +148,26 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     return table;
   }
 
-  /// Adds the capabilities, the data address and the WireGuard key.
+  /// Sets what runs when the node's interfaces have changed. It must not block.
+  public void onChange(Runnable changed) {
+    onChange = changed;
+  }
+
+  /// Starts no program unless the kernel has reported a change of a link.
+  private void listInterfaces() {
+    var before = interfaces;
+    if (support.namespaces().isEmpty()) {
+      errors.attempt("interfaces", () -> interfaces = fabric.interfaces());
+    }
+    if (!interfaces.equals(before)) {
+      onChange.run();
+    }
+  }
+
+  /// Adds the capabilities, the interfaces, the data address and the WireGuard key.
   public void describe(NodeDescription.Builder description) {
     description.addAllCapabilities(support.capabilities()).setWireguardKey(fabric.publicKey());
+    description.addAllInterfaces(interfaces);
     SctpSupport.describe(description);
     if (!node.dataAddress().equals(node.address())) {
       description.setDataPathAddr(node.dataAddress().getHostAddress());
@@ -240,10 +267,33 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
         return link;
       }
     }
-    return Link.newBuilder()
-        .setNetwork(joinable(attachment.getNetworkId()))
-        .addAllAddresses(attachment.getAddressesList())
-        .build();
+    var link =
+        Link.newBuilder()
+            .setNetwork(joinable(attachment.getNetworkId()))
+            .addAllAddresses(attachment.getAddressesList());
+    var spec = link.getNetwork().getSpec();
+    if (Lans.isLan(spec)) {
+      var self = table.peers().getOrDefault(node.nodeId(), NetworkPeer.getDefaultInstance());
+      link.setParent(Lans.parent(spec, self.getHostname()).toString());
+      link.setMacAddress(Lans.mac(lanMac(before, attachment)));
+    }
+    return link.build();
+  }
+
+  private static String lanMac(SandboxRecord task, NetworkAttachment attachment)
+      throws NetworkRejection {
+    if (task.hasGuest()) {
+      return task.getGuest().getCardsList().stream()
+          .filter(card -> card.getNetworkId().equals(attachment.getNetworkId()))
+          .map(GuestCard::getMac)
+          .findFirst()
+          .orElseThrow(() -> new NetworkRejection("the machine's card on a LAN has no MAC address"));
+    }
+    if (attachment.getAddressesCount() == 0) {
+      throw new NetworkRejection("only virtual machines can join a LAN network without a subnet");
+    }
+    var fixed = attachment.getMacAddress();
+    return fixed.isEmpty() ? IpArguments.mac(attachment.getAddresses(0)) : fixed;
   }
 
   private Network joinable(String networkId) throws NetworkRejection {
@@ -382,6 +432,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     if (repair) {
       migrations.tidy();
       fabric.repair();
+      listInterfaces();
     } else {
       fabric.follow();
     }

@@ -25,6 +25,9 @@ public final class Lans {
   public static final String NO_SUBNET =
       "LAN network %s has no subnet, so only virtual machines can join it: create it with --subnet";
 
+  /// The link group of a task's links to LANs, and of their tap devices.
+  public static final int LINK_GROUP = 0x534b03;
+
   private static final int VLAN_MAX = 4_094;
   private static final Pattern PARENT = Pattern.compile("(\\w[\\w-]{0,14})(?:\\.([1-9]\\d{0,3}))?");
   private static final Pattern MAC = Pattern.compile("\\p{XDigit}{2}([:-]\\p{XDigit}{2}){5}");

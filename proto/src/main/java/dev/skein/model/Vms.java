@@ -40,6 +40,9 @@ public final class Vms {
   /// The group of tap devices and of QEMU. Some kernels let only root open a tap without one.
   public static final int TAP_GROUP = 1_899_999_999;
 
+  /// The names of a machine's tap devices begin with this prefix.
+  public static final String TAP_PREFIX = "skguest";
+
   /// How long a node keeps the disk of a task that has ended without a kept disk.
   public static final int DISCARDED_DAYS = 7;
 

@@ -221,6 +221,7 @@ public final class WorkerNode implements AutoCloseable {
             .unstarted(() -> takeOver(config, connector, listener));
     runtimes.machines().onChange(this::describeOnceTakenOver);
     networks.tunnelPort(tunnel::port);
+    networks.onChange(this::describeOnceTakenOver);
     tunnel.onChange(this::describeOnceTakenOver);
     volumes.onChange(this::describeOnceTakenOver);
     mesh.onDrained(this::meshLetGo);

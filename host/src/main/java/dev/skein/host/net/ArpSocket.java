@@ -1,5 +1,6 @@
 package dev.skein.host.net;
 
+import java.util.HexFormat;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 
 import dev.skein.host.libc.Libc;
@@ -19,6 +20,11 @@ public final class ArpSocket implements AutoCloseable {
 
   /// How a request begins: Ethernet, IPv4, the lengths of their addresses, and the operation.
   private static final long REQUEST = 0x0001_0800_06_04_0001L;
+
+  /// The same for RARP (RFC 903).
+  private static final long REVERSE_REQUEST = 0x0001_0800_06_04_0003L;
+
+  private static final short RARP = (short) 0x8035;
 
   private final int descriptor;
   private final byte[] broadcast;
@@ -47,13 +53,23 @@ public final class ArpSocket implements AutoCloseable {
 
   /// Broadcasts a request. If the link does not accept it, it is lost, as on a wire.
   public void send(Packet packet) {
-    var bytes = ByteBuffer.allocate(PACKET_BYTES).putLong(REQUEST);
+    send(REQUEST, packet, broadcast);
+  }
+
+  /// Tells the switches where a hardware address is, by a RARP request, as QEMU does.
+  public void announce(long mac) {
+    var rarp = ByteBuffer.wrap(broadcast.clone()).putShort(Short.BYTES, RARP);
+    send(REVERSE_REQUEST, new Packet(mac, 0, mac, 0), rarp.array());
+  }
+
+  private void send(long header, Packet packet, byte[] address) {
+    var bytes = ByteBuffer.allocate(PACKET_BYTES).putLong(header);
     putMac(bytes, packet.senderMac).putInt(packet.senderIp);
     putMac(bytes, packet.targetMac).putInt(packet.targetIp);
     try (var arena = Arena.ofConfined()) {
       var data = arena.allocateFrom(JAVA_BYTE, bytes.array());
-      var to = arena.allocateFrom(JAVA_BYTE, broadcast);
-      var _ = Libc.attempt("sendto", descriptor, data, PACKET_BYTES, 0, to, broadcast.length);
+      var to = arena.allocateFrom(JAVA_BYTE, address);
+      var _ = Libc.attempt("sendto", descriptor, data, PACKET_BYTES, 0, to, address.length);
     }
   }
 
@@ -74,6 +90,11 @@ public final class ArpSocket implements AutoCloseable {
   /// Reads a hardware address.
   public static long mac(ByteBuffer bytes) {
     return ((long) bytes.getChar() << Integer.SIZE) | Integer.toUnsignedLong(bytes.getInt());
+  }
+
+  /// Writes a hardware address like `02:42:c0:a8:01:35`.
+  public static String text(long mac) {
+    return HexFormat.of().toHexDigits(mac, 2 * MAC_BYTES).replaceAll("..(?!$)", "$0:");
   }
 
   private static ByteBuffer putMac(ByteBuffer bytes, long mac) {

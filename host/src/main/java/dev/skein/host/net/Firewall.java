@@ -20,6 +20,13 @@ public final class Firewall {
   /// from others, `iptables` can list only a mark in a rule that `nft` wrote.
   public static final int ADMITTED = 0x5300_3003;
 
+  /// The prefix of tasks' ports in the admin's bridges. With `br_netfilter` their frames pass the
+  /// forward chains, which see only the bridge. So [#open] accepts the mark [#LAN] for this prefix.
+  public static final String LAN_PORTS = "skl";
+
+  /// Marks the frames that a bridge forwards from and to [#LAN_PORTS].
+  public static final int LAN = 0x5300_4000;
+
   private static final String OUR_TABLES = "skein_";
   private static final String LEGACY = "iptables-legacy";
   private static final String LEGACY_TABLES = "/proc/thread-self/net/ip_tables_names";
@@ -61,7 +68,7 @@ public final class Firewall {
   /// Returns the chains of nftables that needed it.
   private static List<String> openHook(Namespace host, String hook, String prefix)
       throws IOException {
-    var chains = forEachChain(host, hook, true, chain -> open(host, hook, chain, prefix));
+    var chains = forEachChain(host, hook, prefix, true, chain -> open(host, hook, chain, prefix));
     var legacy = legacyRules(host, hook);
     for (var rule : legacyAccepts(hook, prefix)) {
       if (legacy.contains("-P " + hook + " DROP") && !legacy.contains(rule)) {
@@ -73,6 +80,9 @@ public final class Firewall {
 
   /// As `iptables` lists them.
   private static List<String> legacyAccepts(String hook, String prefix) {
+    if (prefix.equals(LAN_PORTS)) {
+      return List.of("%s -m mark --mark 0x%x -j ACCEPT".formatted(hook, LAN));
+    }
     var matches =
         hook.equals(INPUT) ? List.of("-i %s+ -m mark --mark 0x%x") : List.of("-i %s+", "-o %s+");
     return matches.stream()
@@ -96,6 +106,10 @@ public final class Firewall {
       throws IOException {
     var links = "\"" + prefix + "*\"";
     var rule = command + " %s counter accept " + comment(prefix) + "\n";
+    if (prefix.equals(LAN_PORTS)) {
+      host.nft(rule.formatted("meta mark " + LAN));
+      return;
+    }
     host.nft(
         hook.equals(INPUT)
             ? rule.formatted("iifname " + links + " meta mark " + ADMITTED)
@@ -141,7 +155,7 @@ public final class Firewall {
   }
 
   private static void closeHook(Namespace host, String hook, String prefix) throws IOException {
-    forEachChain(host, hook, false, chain -> close(host, chain, prefix));
+    forEachChain(host, hook, prefix, false, chain -> close(host, chain, prefix));
     var legacy = legacyRules(host, hook);
     for (var rule : legacyAccepts(hook, prefix)) {
       if (legacy.contains(rule)) {
@@ -166,13 +180,15 @@ public final class Firewall {
   /// Changes each chain of a hook. A chain's owner may delete it at any moment; a deleted chain
   /// neither drops packets nor holds our rules, so that is no error.
   private static List<String> forEachChain(
-      Namespace host, String hook, boolean closedOnly, ChainChange change) throws IOException {
-    var chains = chains(host, hook, closedOnly);
+      Namespace host, String hook, String prefix, boolean closedOnly, ChainChange change) throws IOException {
+    // Of routed packets, only IPv4 is forwarded.
+    var families = hook.equals(INPUT) || prefix.equals(LAN_PORTS) ? "(ip|ip6|inet)" : "(ip|inet)";
+    var chains = chains(host, hook, families, closedOnly);
     for (var chain : chains) {
       try {
         change.apply(chain);
       } catch (IOException e) {
-        if (chains(host, hook, closedOnly).contains(chain)) {
+        if (chains(host, hook, families, closedOnly).contains(chain)) {
           throw e;
         }
       }
@@ -181,7 +197,7 @@ public final class Firewall {
   }
 
   /// The chains of other programs, each as `FAMILY TABLE CHAIN`.
-  private static List<String> chains(Namespace host, String hook, boolean closedOnly)
+  private static List<String> chains(Namespace host, String hook, String families, boolean closedOnly)
       throws IOException {
     var chains = new ArrayList<String>();
     var listing = JsonParser.parseString(host.run("nft", "-j", "list", "chains"));
@@ -193,8 +209,6 @@ public final class Firewall {
         var name =
             String.join(" ", text(chain, "family"), text(chain, "table"), text(chain, "name"));
         var closed = text(chain, "policy").equals("drop") || name.equals(FIREWALLD + hook);
-        // Only IPv4 is forwarded.
-        var families = hook.equals(INPUT) ? "(ip|ip6|inet)" : "(ip|inet)";
         if (name.matches(families + "( [\\w.-]+){2}") && (closed || !closedOnly)) {
           chains.add(name);
         }

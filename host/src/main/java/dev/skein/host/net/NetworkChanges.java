@@ -6,6 +6,9 @@ import java.io.IOException;
 /// what it has checked already. From the first [#any] until [#close] it keeps the namespace alive.
 /// Not thread-safe.
 public final class NetworkChanges implements AutoCloseable {
+  /// Links, and their state as ports of bridges: `RTMGRP_LINK`.
+  public static final int LINKS = 0x1;
+
   /// Links, with their neighbour and FDB entries: `RTMGRP_LINK` and `RTMGRP_NEIGH`.
   public static final int NEIGHBOURS = 0x1 | 0x4;
 

@@ -14,6 +14,12 @@ public final class NftBatch {
   /// The family of tables for IPv4.
   public static final int IP = 2;
 
+  /// The family of tables for ARP.
+  public static final int ARP = 3;
+
+  /// The family of tables for all frames of a link.
+  public static final int NETDEV = 5;
+
   /// Every kind of message names its table by this attribute.
   static final int NFTA_TABLE = 1;
 
@@ -106,7 +112,7 @@ public final class NftBatch {
     }
   }
 
-  /// @param family [#INET] or [#IP]
+  /// @param family such as [#INET]
   public NftBatch(int family, String table) {
     this.family = family;
     this.table = table;

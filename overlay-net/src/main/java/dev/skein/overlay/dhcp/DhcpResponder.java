@@ -77,7 +77,7 @@ public final class DhcpResponder {
     }
     var mac = HexFormat.ofDelimiter(":").formatHex(message, HARDWARE_ADDRESS, HARDWARE_ADDRESS + 6);
     return guest.getCardsList().stream()
-        .filter(card -> card.getMac().equals(mac))
+        .filter(card -> !card.getLan() && card.getMac().equals(mac))
         .findFirst()
         .map(card -> answer(guest, card, message, type[0], options));
   }
@@ -106,6 +106,8 @@ public final class DhcpResponder {
       put(out, MTU, (byte) (card.getMtu() >> 8), (byte) card.getMtu());
       if (card.equals(guest.getCards(0))) {
         put(out, ROUTER, gateway);
+      }
+      if (guest.getCardsList().stream().takeWhile(each -> !each.equals(card)).allMatch(GuestCard::getLan)) {
         put(out, NAME_SERVER, gateway);
       }
     }

@@ -43,7 +43,9 @@ public final class DhcpServer implements AutoCloseable {
     try {
       open(namespace, "0.0.0.0");
       for (var card : guest.getCardsList()) {
-        open(namespace, card.getGateway());
+        if (!card.getLan()) {
+          open(namespace, card.getGateway());
+        }
       }
     } catch (IOException e) {
       close();

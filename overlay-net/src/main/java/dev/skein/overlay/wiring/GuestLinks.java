@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.model.Lans;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.model.Vms;
@@ -22,7 +23,7 @@ import java.util.List;
 /// that are the guest's, and their routing tables come before the table of local addresses.
 final class GuestLinks {
 
-  static final String TAP = "skguest";
+  static final String TAP = Vms.TAP_PREFIX;
   static final String IPV6_GATEWAY = "fe80::1";
 
   /// The same on every node, so a guest's ARP cache stays right when it migrates.
@@ -36,7 +37,7 @@ final class GuestLinks {
   private GuestLinks() {}
 
   /// The record's guest with its cards and search domains. Card N belongs to link N.
-  static Guest complete(Underlay node, SandboxRecord task) throws IOException {
+  static Guest complete(Underlay node, LanParents parents, SandboxRecord task) throws IOException {
     var guest = task.getGuest().toBuilder().clearCards();
     if (guest.hasPrevious()) {
       // An invalid address in a record would break the rules of the whole node.
@@ -45,9 +46,13 @@ final class GuestLinks {
           .setPeer(IpArguments.address(guest.getPrevious().getPeer()).getHostAddress());
     }
     for (var link : task.getLinksList()) {
-      describe(guest.addCardsBuilder().setMtu(node.mtu(link.getNetwork())), link);
+      if (LanLinks.isLan(link)) {
+        guest.addCardsBuilder().setLan(true).setMtu(parents.mtu(link));
+      } else {
+        describe(guest.addCardsBuilder().setMtu(node.mtu(link.getNetwork())), link);
+      }
     }
-    if (guest.getCardsCount() == 0 && task.getBridged()) {
+    if (routed(guest.build()).isEmpty() && task.getBridged()) {
       guest
           .addCardsBuilder()
           .setMtu(node.mtu())
@@ -74,6 +79,11 @@ final class GuestLinks {
       }
     }
     return guest.build();
+  }
+
+  /// The cards for which the namespace is a router.
+  static List<GuestCard> routed(Guest guest) {
+    return guest.getCardsList().stream().filter(card -> !card.getLan()).toList();
   }
 
   /// The router takes the subnet's gateway address, which no task gets.
@@ -114,6 +124,12 @@ final class GuestLinks {
     for (var card : sandbox.record().getGuest().getCardsList()) {
       var tap = card.getTap();
       ipv4.add("tuntap add %s mode tap vnet_hdr group %d".formatted(tap, Vms.TAP_GROUP));
+      if (card.getLan()) {
+        // [LanLinks] brings it up.
+        ipv4.add("link set %s mtu %d group %d arp off".formatted(tap, card.getMtu(), Lans.LINK_GROUP));
+        settings.put("net.ipv6.conf." + tap + ".disable_ipv6", "1");
+        continue;
+      }
       ipv4.add("link set %s address %s mtu %d up".formatted(tap, ROUTER_MAC, card.getMtu()));
       for (var text : card.getAddressesList()) {
         var isIpv4 = Cidr.parse(text).isIpv4();

@@ -75,7 +75,7 @@ final class GuestNftRules {
   }
 
   private static List<String> destination(SandboxRecord task) {
-    var cards = task.getGuest().getCardsList();
+    var cards = GuestLinks.routed(task.getGuest());
     var rules = new ArrayList<String>();
     rules.add(
         "iifname %s ip daddr %s meta l4proto { tcp, udp } th dport 53 dnat ip to %s:%d"
@@ -135,6 +135,12 @@ final class GuestNftRules {
       rules.add(
           "iifname %s oifname %s snat ip to %s"
               .formatted(TAPS, Uplinks.innerName(task), Uplinks.address(task.getUplink())));
+      if (guest.getCardsList().stream().anyMatch(GuestCard::getLan)) {
+        // The guest would answer the clients of its published ports through the LAN.
+        rules.add(
+            "iifname %s snat ip to %s"
+                .formatted(Uplinks.innerName(task), GuestLinks.routed(guest).getFirst().getGateway()));
+      }
     }
     for (var i = 0; i < task.getLinksCount(); i++) {
       var card = guest.getCards(i);

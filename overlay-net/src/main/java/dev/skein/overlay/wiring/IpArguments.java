@@ -44,7 +44,7 @@ public final class IpArguments {
   }
 
   /// An endpoint's MAC address follows from its IPv4 address, so no ARP cache is ever stale.
-  static String mac(String ipv4) {
+  public static String mac(String ipv4) {
     return "02:42:" + HexFormat.ofDelimiter(":").formatHex(address(ipv4).getAddress(), 0, 4);
   }
 

@@ -61,6 +61,14 @@ public final class MigrationNetwork {
       sandbox.save(record.build());
     }
     SwitchNamespace.activate(node, sandbox);
+    for (var link : LanLinks.of(sandbox.record())) {
+      try {
+        new LanClaim(sandbox, link).announce();
+      } catch (IOException e) {
+        // The guest must not stay paused for that. The repair completes the link.
+        LOG.warn("machine {} is not on its LAN yet: {}", taskId, e.getMessage());
+      }
+    }
   }
 
   /// Turns the task's namespace into a relay, if any connection needs one. Else leaves it as it is.

@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.proto.v1.SandboxRecord.Link;
 import dev.skein.model.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.Diagnosis;
@@ -63,6 +64,12 @@ public final class NetworkDoctor {
         .forEach((part, why) -> diagnosis.addFindings(finding(part, Optional.of(why), "")));
     var probes = new TreeMap<String, Supplier<Finding>>();
     for (var sandbox : fabric.sandboxes().values()) {
+      for (var link : LanLinks.of(sandbox.record())) {
+        for (var gateway : LanLinks.gateways(link).stream().limit(1).toList()) {
+          var check = link.getNetwork().getSpec().getName() + " to its gateway " + gateway;
+          probes.putIfAbsent(check, () -> probe(check, sandbox, link, gateway));
+        }
+      }
       for (var overlay : sandbox.connected(table)) {
         for (var endpoint : overlay.endpoints()) {
           if (endpoint.getReady() && !endpoint.getNodeId().equals(node.nodeId())) {
@@ -95,6 +102,21 @@ public final class NetworkDoctor {
       return finding(
           check, fault(from, network, to, mtu), "packets of up to " + mtu + " bytes arrive");
     } catch (IOException | IllegalArgumentException e) {
+      return finding(check, Optional.of("can't be tested: " + e.getMessage()), "");
+    }
+  }
+
+  /// Asks for a LAN's gateway by ARP, from a container's link.
+  private static Finding probe(String check, NetworkSandbox from, Link link, String gateway) {
+    try {
+      var advice =
+          "no answer on %s: check the gateway's address, and that the switch or hypervisor passes this VLAN and further MAC addresses"
+              .formatted(link.getParent());
+      return new LanClaim(from, link)
+          .holder(link.getMacAddress(), gateway)
+          .map(mac -> finding(check, Optional.empty(), mac + " answers"))
+          .orElse(finding(check, Optional.of(advice), ""));
+    } catch (IOException e) {
       return finding(check, Optional.of("can't be tested: " + e.getMessage()), "");
     }
   }

@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.model.Lans;
 import com.google.protobuf.Message;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
@@ -39,6 +40,7 @@ public final class NetworkSandbox {
   private final Path file;
   private final NftChains rules;
   private final StaticNftTable guestRules;
+  private final LanLinks lans;
   private volatile SandboxRecord record = SandboxRecord.getDefaultInstance();
   private @Nullable NameServer names;
   private @Nullable DhcpServer leases;
@@ -57,6 +59,11 @@ public final class NetworkSandbox {
     file = node.directory().resolve(id + ".record");
     rules = new NftChains(namespace, "skein");
     guestRules = new StaticNftTable(namespace, "skein_guest");
+    lans = new LanLinks(node, id, namespace);
+  }
+
+  LanLinks lans() {
+    return lans;
   }
 
   String id() {
@@ -153,9 +160,9 @@ public final class NetworkSandbox {
     }
   }
 
-  /// Applies the rules of a virtual machine that has cards. Thread-safe.
+  /// Applies the rules of a virtual machine that has routed cards. Thread-safe.
   synchronized void guard(boolean check) throws IOException {
-    if (!stopped && record.getGuest().getCardsCount() > 0) {
+    if (!stopped && !GuestLinks.routed(record.getGuest()).isEmpty()) {
       guestRules.apply(GuestNftRules.of(record), check);
     }
   }
@@ -168,14 +175,16 @@ public final class NetworkSandbox {
     if (names == null) {
       names = new NameServer(namespace, id, () -> networks(table.get()), this::upstream);
     }
-    if (leases == null && record.getGuest().getCardsCount() > 0) {
+    if (leases == null && !GuestLinks.routed(record.getGuest()).isEmpty()) {
       leases = new DhcpServer(namespace, record.getGuest());
     }
   }
 
-  /// The networks into which the namespace can send.
+  /// The overlay networks into which the namespace can send.
   List<Overlay> connected(NetworkTable table) {
-    return stage() == Stage.STAGE_ACTIVE ? networks(table) : List.of();
+    return networks(table).stream()
+        .filter(each -> stage() == Stage.STAGE_ACTIVE && !Lans.isLan(each.network().getSpec()))
+        .toList();
   }
 
   private List<Overlay> networks(NetworkTable table) {

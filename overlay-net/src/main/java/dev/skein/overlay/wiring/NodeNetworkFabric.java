@@ -1,5 +1,8 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.proto.v1.NodeInterface;
+import dev.skein.proto.v1.SandboxRecord.Link;
+import java.util.ArrayList;
 import com.google.protobuf.ByteString;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Firewall;
@@ -49,6 +52,11 @@ public final class NodeNetworkFabric {
   private final WireGuard wireGuard;
   private final SwitchNamespace bridges;
   private final Uplinks uplinks;
+  private final LanParents parents;
+
+  /// The links to LANs that are made, but in no record yet.
+  private final Queue<Link> claimed = new ConcurrentLinkedQueue<>();
+
   private final StaticNftTable rules;
   private final NftChains ports;
   private final Map<String, NetworkSandbox> sandboxes = new ConcurrentSkipListMap<>();
@@ -67,6 +75,7 @@ public final class NodeNetworkFabric {
     wireGuard = new WireGuard(node, wireGuardProgram);
     bridges = new SwitchNamespace(node, wireGuard);
     uplinks = new Uplinks(node);
+    parents = new LanParents(node);
     rules = new StaticNftTable(node.host(), "skein_" + node.tag());
     ports = new NftChains(node.host(), "skein_" + node.tag() + "_ports");
   }
@@ -81,6 +90,7 @@ public final class NodeNetworkFabric {
                 node, name.substring(0, name.length() - NetworkSandbox.SUFFIX.length()));
         sandboxes.put(sandbox.id(), sandbox);
         problems.attempt(part(sandbox) + ", record", sandbox::load);
+        LanLinks.of(sandbox.record()).forEach(parents::inherit);
       } else if (name.equals(TABLE_FILE)) {
         problems.attempt(
             TABLE_FILE,
@@ -103,6 +113,11 @@ public final class NodeNetworkFabric {
   /// The error of each part that is not as it should be. Thread-safe.
   public Map<String, String> problems() {
     return problems.all();
+  }
+
+  /// The interfaces that can be the parent of a LAN network. Thread-safe.
+  public List<NodeInterface> interfaces() throws IOException {
+    return parents.describe();
   }
 
   /// The WireGuard key to tell the managers; empty before [#renewKey]. Thread-safe.
@@ -131,25 +146,59 @@ public final class NodeNetworkFabric {
     if (known.isEmpty()) {
       locked(() -> create(sandbox));
     }
-    locked(
-        () -> {
-          // Whoever follows the table must find no record of cards without their tap devices.
-          synchronized (sandbox) {
-            save(sandbox, wanted);
-            if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
-              sandbox.guard(false);
-              GuestLinks.plug(sandbox);
+    var joining = lansOnlyOf(wanted, sandbox.record());
+    try {
+      claim(sandbox, joining);
+      locked(
+          () -> {
+            // Whoever follows the table must find no record of cards without their tap devices.
+            synchronized (sandbox) {
+              save(sandbox, wanted);
+              if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
+                sandbox.guard(false);
+                GuestLinks.plug(sandbox);
+              }
             }
-          }
-        });
+          });
+    } finally {
+      joining.forEach(claimed::remove);
+    }
     // The rules come before the links that they guard.
     applyHostRules(false);
-    if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
+    if (known.isEmpty() && !GuestLinks.routed(sandbox.record().getGuest()).isEmpty()) {
       plugRelay(sandbox);
     }
     locked(() -> plug(sandbox, known.isPresent()));
     sandbox.serve(tableOf(sandbox), false);
+    for (var link : joining) {
+      new LanClaim(sandbox, link).announce();
+    }
     return sandbox;
+  }
+
+  private static List<Link> lansOnlyOf(SandboxRecord one, SandboxRecord other) {
+    return LanLinks.of(one).stream().filter(link -> !other.getLinksList().contains(link)).toList();
+  }
+
+  /// Makes new links to LANs, and waits until the task may use them. A failure leaves none.
+  private void claim(NetworkSandbox sandbox, List<Link> links) throws IOException {
+    claimed.addAll(links);
+    for (var link : links) {
+      try {
+        parents.requireCarrier(link);
+        locked(() -> sandbox.lans().make(link, parents));
+        new LanClaim(sandbox, link).await(node, parents, sandboxes.values());
+      } catch (IOException e) {
+        locked(() -> sandbox.lans().unplug(links));
+        throw new IOException(link.getNetwork().getSpec().getName() + ": " + e.getMessage(), e);
+      }
+    }
+  }
+
+  private void followLans(boolean check) throws IOException {
+    var used = new ArrayList<>(claimed);
+    records().forEach(record -> used.addAll(LanLinks.of(record)));
+    parents.follow(used, check);
   }
 
   private Supplier<NetworkTable> tableOf(NetworkSandbox sandbox) {
@@ -189,8 +238,9 @@ public final class NodeNetworkFabric {
               sandbox.id(), records().stream().map(SandboxRecord::getUplink).toList()));
     }
     if (wanted.hasGuest()) {
-      record.setGuest(GuestLinks.complete(node, wanted));
+      record.setGuest(GuestLinks.complete(node, parents, wanted));
     }
+    sandbox.lans().unplug(lansOnlyOf(sandbox.record(), wanted));
     sandbox.save(record.build());
     store(table.get());
   }
@@ -200,6 +250,7 @@ public final class NodeNetworkFabric {
     locked(
         () -> {
           requireAttached(task);
+          task.lans().unplug(LanLinks.of(task.record()));
           var renamed = new NetworkSandbox(node, id);
           renamed.save(record);
           task.namespace().alias(renamed.namespace().file());
@@ -246,6 +297,10 @@ public final class NodeNetworkFabric {
     connect(sandbox, now);
     if (sandbox.record().getUplink() != 0) {
       uplinks.plug(sandbox);
+    }
+    if (!LanLinks.of(sandbox.record()).isEmpty()) {
+      problems.attempt("LAN networks", () -> followLans(false));
+      sandbox.lans().plug(sandbox.record(), parents, false);
     }
   }
 
@@ -300,7 +355,7 @@ public final class NodeNetworkFabric {
         problems.attempt("switch", bridges::check);
         uplinks.forget();
       }
-      followLinks();
+      followLinks(check);
       var all = List.copyOf(sandboxes.values());
       if (check && !all.isEmpty()) {
         problems.attempt("uplinks", () -> repairUplinks(all));
@@ -311,7 +366,7 @@ public final class NodeNetworkFabric {
     }
   }
 
-  private void followLinks() {
+  private void followLinks(boolean check) {
     if (!Files.exists(node.directory())) {
       return;
     }
@@ -326,7 +381,10 @@ public final class NodeNetworkFabric {
     problems.attempt("switch", () -> bridges.prune(sandboxes.values(), now));
     for (var sandbox : sandboxes.values()) {
       problems.attempt(part(sandbox) + ", links", () -> connect(sandbox, now));
+      problems.attempt(
+          part(sandbox) + ", LAN", () -> sandbox.lans().plug(sandbox.record(), parents, check));
     }
+    problems.attempt("LAN networks", () -> followLans(check));
   }
 
   /// The last [#follow]. No repair comes after it, so it repeats a removal that failed.
@@ -421,6 +479,7 @@ public final class NodeNetworkFabric {
       sandbox.delete();
     }
     bridges.prune(List.of(), NetworkTable.EMPTY);
+    parents.follow(List.of(), false);
     synchronized (rules) {
       ports.delete();
       rules.delete();
@@ -452,6 +511,7 @@ public final class NodeNetworkFabric {
     }
     problems.attempt("switch", () -> locked(bridges::forget));
     problems.attempt("uplinks", () -> locked(uplinks::close));
+    problems.attempt("LAN networks", parents::close);
   }
 
   private static String part(NetworkSandbox sandbox) {

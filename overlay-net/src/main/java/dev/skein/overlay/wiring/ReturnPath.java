@@ -20,8 +20,8 @@ import java.util.List;
 import java.util.Map;
 
 /// Sends a task's answers back through its uplink when the client of a published port has an
-/// address in one of the task's overlay subnets. The task's routes would send them into the
-/// overlay.
+/// address in one of the task's subnets, or when a LAN has the task's default route. The task's
+/// routes would send them another way.
 final class ReturnPath {
 
   /// Marks those answers in the task's namespace, and numbers their routing table.
@@ -29,6 +29,8 @@ final class ReturnPath {
 
   /// After the translations that the task makes itself, at -100.
   private static final int NAT_PRIORITY = -90;
+
+  private static final Cidr EVERYWHERE = Cidr.parse("0.0.0.0/0");
 
   /// An IPv4 subnet of one of the task's networks, and the task's address in that network.
   private record Subnet(Cidr range, InetAddress own) {}
@@ -107,12 +109,18 @@ final class ReturnPath {
     var subnets = new ArrayList<Subnet>();
     if (task.getPortsCount() > 0) {
       for (var link : task.getLinksList()) {
+        if (link.getAddressesCount() == 0) {
+          continue;
+        }
         var own = IpArguments.address(link.getAddresses(0));
         link.getNetwork().getSubnetsList().stream()
             .map(config -> Cidr.parse(config.getSubnet()))
             .filter(Cidr::isIpv4)
             .forEach(range -> subnets.add(new Subnet(range, own)));
       }
+      LanLinks.leading(task)
+          .map(link -> new Subnet(EVERYWHERE, IpArguments.address(link.getAddresses(0))))
+          .ifPresent(subnets::add);
     }
     return subnets;
   }

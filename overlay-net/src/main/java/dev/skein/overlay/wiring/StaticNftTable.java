@@ -32,8 +32,12 @@ public final class StaticNftTable {
   public record Chain(String hook, List<String> rules) {}
 
   public StaticNftTable(Namespace namespace, String name) {
+    this(namespace, "inet", name);
+  }
+
+  StaticNftTable(Namespace namespace, String family, String name) {
     this.namespace = namespace;
-    table = "inet " + name;
+    table = family + " " + name;
   }
 
   /// Makes the table hold these chains; with `check`, by [#repair] if any table has changed.

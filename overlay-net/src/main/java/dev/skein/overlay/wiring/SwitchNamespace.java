@@ -1,5 +1,7 @@
 package dev.skein.overlay.wiring;
 
+import java.util.List;
+import dev.skein.proto.v1.SandboxRecord.Link;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NetworkChanges;
@@ -87,7 +89,7 @@ final class SwitchNamespace {
 
   /// Connects a task to its networks, and those to the other nodes.
   void connect(NetworkSandbox sandbox, NetworkTable table) throws IOException {
-    for (var link : sandbox.record().getLinksList()) {
+    for (var link : switched(sandbox)) {
       look();
       if (Networks.isEncrypted(link.getNetwork().getSpec())) {
         wireGuard.follow(table);
@@ -100,9 +102,9 @@ final class SwitchNamespace {
 
   /// Adds the ports of a guest that has arrived to their bridges. Thread-safe.
   static void activate(Underlay node, NetworkSandbox sandbox) throws IOException {
-    if (sandbox.record().getLinksCount() > 0) {
+    if (!switched(sandbox).isEmpty()) {
       try (var netlink = new Netlink(namespace(node))) {
-        for (var link : sandbox.record().getLinksList()) {
+        for (var link : switched(sandbox)) {
           var segment = new NetworkSegment(node, namespace(node), link.getNetwork(), Map.of());
           netlink.setMaster(NetworkSegment.port(sandbox, link), segment.bridge());
         }
@@ -112,10 +114,11 @@ final class SwitchNamespace {
 
   /// Notes that a task's ports have gone with its namespace.
   void unplugged(NetworkSandbox sandbox) {
-    sandbox
-        .record()
-        .getLinksList()
-        .forEach(link -> links.remove(NetworkSegment.port(sandbox, link)));
+    switched(sandbox).forEach(link -> links.remove(NetworkSegment.port(sandbox, link)));
+  }
+
+  private static List<Link> switched(NetworkSandbox sandbox) {
+    return sandbox.record().getLinksList().stream().filter(link -> !LanLinks.isLan(link)).toList();
   }
 
   /// Removes the links that these tasks don't need, and the namespace with the last.
@@ -143,7 +146,7 @@ final class SwitchNamespace {
   private Set<String> wanted(Collection<NetworkSandbox> sandboxes, NetworkTable table) {
     var wanted = new HashSet<String>();
     for (var sandbox : sandboxes) {
-      for (var link : sandbox.record().getLinksList()) {
+      for (var link : switched(sandbox)) {
         var network = link.getNetwork();
         wanted.add(NetworkSegment.port(sandbox, link));
         wanted.add(segment(network).bridge());

@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import java.util.List;
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NetworkChanges;
@@ -75,6 +76,7 @@ public final class Uplinks {
   static boolean leadsOut(SandboxRecord record) {
     return record.getBridged()
         || record.getLinksList().stream()
+            .filter(link -> !(record.hasGuest() && LanLinks.isLan(link)))
             .anyMatch(link -> !link.getNetwork().getSpec().getInternal());
   }
 
@@ -141,7 +143,13 @@ public final class Uplinks {
       task.address(inner, address, 32);
       sandbox.namespace().disableIpv6(inner);
       task.raise(inner);
-      task.route(inner, IpArguments.address("0.0.0.0"), 0, gateway);
+      if (LanLinks.leading(record).isPresent()) {
+        task.route(inner, gateway, 32, null);
+        // It serves while the link to the LAN is missing.
+        sandbox.namespace().ip(List.of("route replace default via " + GATEWAY + " metric 100"));
+      } else {
+        task.route(inner, IpArguments.address("0.0.0.0"), 0, gateway);
+      }
       ReturnPath.route(sandbox);
       IpForwarding.require(node.host());
       node.host().sysctl("net.ipv4.conf." + outer + ".route_localnet", "1");

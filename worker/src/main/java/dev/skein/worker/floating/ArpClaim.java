@@ -6,7 +6,6 @@ import dev.skein.proto.v1.FloatingOrder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.time.Duration;
-import java.util.HexFormat;
 import java.util.function.LongSupplier;
 
 /// Probes for the floating address, announces it and detects conflicts, after RFC 5227.
@@ -77,8 +76,7 @@ final class ArpClaim implements AutoCloseable {
     unanswered = 0;
     roundsHeld = 0;
     if (++answered > PATIENCE.dividedBy(ROUND)) {
-      var mac = HexFormat.of().toHexDigits(rival, 12).replaceAll("..(?!$)", "$0:");
-      throw new IOException("the machine " + mac + " on the LAN has it already");
+      throw new IOException("the machine " + ArpSocket.text(rival) + " on the LAN has it already");
     }
   }
 

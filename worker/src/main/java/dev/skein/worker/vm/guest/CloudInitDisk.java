@@ -112,7 +112,8 @@ public record CloudInitDisk(
       own.put("match", Map.of("macaddress", card.getMac()));
       own.put("set-name", name);
       own.put("dhcp4", true);
-      own.put("mtu", card.getMtu());
+      // A LAN's DHCP server knows the MTU, and its reservations know the card by its MAC address.
+      own.putAll(card.getLan() ? Map.of("dhcp-identifier", "mac") : Map.of("mtu", card.getMtu()));
       var ipv6 = card.getAddressesList().stream().filter(address -> address.contains(":")).toList();
       if (!ipv6.isEmpty()) {
         own.put("addresses", ipv6);

@@ -1,5 +1,6 @@
 package dev.skein.worker.vm.migrate;
 
+import dev.skein.proto.v1.GuestCard;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
@@ -159,9 +160,19 @@ public final class QemuMigrator implements VmMigrator, MigrationTracker, AutoClo
             vm.resume();
             var target = targets.get(jobId);
             pauses.put(jobId, target == null ? Duration.ZERO : target.pause());
+            announce(taskId, vm);
           }
           return verdict;
         });
+  }
+
+  /// QEMU's own announcements came before the switch, when no frame passed. It repeats these, and a
+  /// guest with a virtio card adds its own.
+  private void announce(String taskId, RunningVm vm) throws IOException {
+    var cards = parts.network().ownNetwork(taskId).stream().flatMap(own -> own.cards().stream());
+    if (cards.anyMatch(GuestCard::getLan)) {
+      vm.qmp().execute("announce-self", Map.of("initial", 50, "step", 100, "max", 550, "rounds", 5));
+    }
   }
 
   private void learnOrLog(String taskId, Event news, String jobId) {

@@ -16,13 +16,13 @@ import org.jspecify.annotations.Nullable;
 /// the gate by itself, so it also holds when all processes of the host were paused. A task on the
 /// host's network has no gate. Not thread-safe.
 final class TrafficGate implements AutoCloseable {
-  private static final String TABLE = "skein_lease";
-  private static final String SET = "open";
+  static final String TABLE = "skein_lease";
+  static final String SET = "open";
   private static final byte[] IPV4 = {2};
   private static final byte[] IPV6 = {10};
 
   /// The kernel rounds a timeout down to its ticks, and takes 0 as no timeout.
-  private static final long TIMEOUT_MILLIS_MIN = 20;
+  static final long TIMEOUT_MILLIS_MIN = 20;
 
   /// A VM's packets pass both hooks on their way through the namespace.
   private static final String CLOSED =
@@ -49,6 +49,7 @@ final class TrafficGate implements AutoCloseable {
 
   private @Nullable Nftables kernel;
   private long applied;
+  private final LanGate lan = new LanGate();
 
   TrafficGate(ProcessContainment containment, String taskId) {
     this.containment = containment;
@@ -82,6 +83,7 @@ final class TrafficGate implements AutoCloseable {
       // The start of nft has taken some of that time.
       open.commit(renewal(deadline));
     }
+    lan.passUntil(open, namespace, deadline);
   }
 
   private @Nullable ProcessStat oldestProcess() throws IOException {
@@ -111,6 +113,7 @@ final class TrafficGate implements AutoCloseable {
     try (var _ = this) {
       if (kernel != null) {
         kernel.commit(new NftBatch(NftBatch.INET, TABLE).addTable().deleteTable());
+        lan.remove(kernel);
       }
     }
   }

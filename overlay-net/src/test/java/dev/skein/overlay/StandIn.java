@@ -32,7 +32,9 @@ final class StandIn {
       card.getIpv6RoutesList()
           .forEach(each -> lines.add("route add " + each + " via fe80::1 dev " + name));
     }
-    lines.add("route add default via " + task.cards().getFirst().getGateway());
+    if (!task.cards().getFirst().getLan()) {
+      lines.add("route add default via " + task.cards().getFirst().getGateway());
+    }
     inside.ip(lines);
     resume(task);
   }

@@ -98,8 +98,11 @@ public final class Lans {
     if (found.isEmpty()) {
       return "it reports no usable interface " + parent.link();
     }
-    return isBridge(spec) && found.stream().noneMatch(each -> each.getBridge())
-        ? "it has no bridge named " + parent.link()
+    if (isBridge(spec) && found.stream().noneMatch(each -> each.getBridge())) {
+      return "it has no bridge named " + parent.link();
+    }
+    return found.stream().allMatch(each -> each.getNoCarrier())
+        ? "it has no carrier on " + parent.link()
         : null;
   }
 

@@ -76,10 +76,9 @@ final class LanLinks {
   /// Makes a silent link that has neither the task's MAC address nor its IP addresses yet.
   void make(Link link, LanParents parents) throws IOException {
     completed.remove(link);
-    var spec = link.getNetwork().getSpec();
     var name = link.getName();
     var port = port(link);
-    if (Lans.isBridge(spec)) {
+    if (Lans.isBridge(link.getNetwork().getSpec())) {
       try (var host = new Netlink(node.host())) {
         // A bridge takes the lowest MAC address and the lowest MTU of its ports.
         host.addVeth(port, ownMac("fe", link), parents.parent(link).mtu(), name, namespace);
@@ -88,9 +87,8 @@ final class LanLinks {
     } else {
       // Older kernels refuse a name that the node's namespace has.
       if (!namespace.links().contains(port)) {
-        var mode = IpArguments.name(spec.getOptionsOrDefault("macvlan_mode", "bridge"));
-        var add = "link add link %s name %s netns %s type macvlan mode %s";
-        node.host().ip(List.of(add.formatted(parents.lower(link), port, namespace.file(), mode)));
+        var add = "link add link %s name %s netns %s type macvlan mode bridge";
+        node.host().ip(List.of(add.formatted(parents.lower(link), port, namespace.file())));
       }
       namespace.ip(List.of("link set dev %s name %s".formatted(port, name)));
     }

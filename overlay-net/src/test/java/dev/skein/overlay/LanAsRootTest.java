@@ -218,6 +218,16 @@ final class LanAsRootTest {
     var neighbour = List.of(attachment("192.0.2.51/24"));
     assertThat(get(namespace(h1.attach("c", Mode.OVERLAY, neighbour)), ADDRESS))
         .isEqualTo("vm 192.0.2.51");
+
+    client.close();
+    server.close();
+    h1.networks.detach("c");
+    await(
+        "the end of the relay",
+        () -> {
+          hosts.pass(NodeNetworks.REPAIR_PERIOD);
+          return !Files.exists(h1.place.directory());
+        });
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.skein.manager.problem;
 
+import dev.skein.manager.node.query.LanParentProblems;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
@@ -41,6 +42,7 @@ public final class ProblemFinder {
       List.of(
           NodeProblems::of,
           HostProblems::of,
+          LanParentProblems::of,
           LogForwardingProblems::of,
           TunnelProblems::of,
           FloatingProblems::of,

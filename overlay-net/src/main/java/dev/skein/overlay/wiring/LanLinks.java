@@ -59,7 +59,7 @@ final class LanLinks {
     return link.getNetwork().getSubnetsList().stream()
         .filter(config -> own.contains(Cidr.parse(config.getSubnet())))
         .map(IpamConfig::getGateway)
-        .filter(gateway -> !gateway.isEmpty() && !link.getNetwork().getSpec().getInternal())
+        .filter(gateway -> !gateway.isEmpty())
         .toList();
   }
 

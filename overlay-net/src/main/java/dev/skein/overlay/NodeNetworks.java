@@ -1,18 +1,15 @@
 package dev.skein.overlay;
 
-import dev.skein.model.Lans;
-import dev.skein.proto.v1.NodeInterface;
-import dev.skein.proto.v1.NetworkPeer;
-import dev.skein.proto.v1.GuestCard;
-import dev.skein.overlay.wiring.IpArguments;
-import dev.skein.overlay.wiring.NetworkErrors;
 import dev.skein.host.net.Namespace;
+import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.table.NetworkTable;
+import dev.skein.overlay.wiring.IpArguments;
 import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.MigrationNetwork;
 import dev.skein.overlay.wiring.NetworkDoctor;
+import dev.skein.overlay.wiring.NetworkErrors;
 import dev.skein.overlay.wiring.NetworkSandbox;
 import dev.skein.overlay.wiring.NodeNetworkFabric;
 import dev.skein.overlay.wiring.PeerLiveness;
@@ -20,10 +17,13 @@ import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Guest.Stage;
+import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
+import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.SandboxRecord;
 import dev.skein.proto.v1.SandboxRecord.Link;
@@ -287,7 +287,8 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
           .filter(card -> card.getNetworkId().equals(attachment.getNetworkId()))
           .map(GuestCard::getMac)
           .findFirst()
-          .orElseThrow(() -> new NetworkRejection("the machine's card on a LAN has no MAC address"));
+          .orElseThrow(
+              () -> new NetworkRejection("the machine's card on a LAN has no MAC address"));
     }
     if (attachment.getAddressesCount() == 0) {
       throw new NetworkRejection("only virtual machines can join a LAN network without a subnet");

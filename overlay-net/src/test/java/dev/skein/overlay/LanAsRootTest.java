@@ -84,7 +84,9 @@ final class LanAsRootTest {
       assertThat(ask(hosts.flow(hosts.wire, h1.address(), 18_080))).isEqualTo("web");
     }
     assertThat(ask(hosts.flow(h1.own(), h1.address(), 18_080))).isEqualTo("web");
-    assertThat(hosts.wire.run("sh", "-c", "busybox arping -c1 -w1 -I br0 %s || true".formatted(uplink(h1))))
+    assertThat(
+            hosts.wire.run(
+                "sh", "-c", "busybox arping -c1 -w1 -I br0 %s || true".formatted(uplink(h1))))
         .doesNotContain(MAC);
 
     h1.networks.close();
@@ -141,7 +143,9 @@ final class LanAsRootTest {
     var request = machine(List.of(h1.allocate("vm.1", "lan")));
     var task = h1.attach(request);
     assertThat(switchPort(GUEST_MAC)).isEqualTo("h1");
-    assertThat(task.cards()).singleElement().matches(card -> card.getLan() && card.getMtu() == 1500);
+    assertThat(task.cards())
+        .singleElement()
+        .matches(card -> card.getLan() && card.getMtu() == 1500);
     assertThat(namespace(task).links()).containsExactlyInAnyOrder("lo", "eth0", "skguest0");
     var guest = new StandIn(hosts, task);
 
@@ -161,7 +165,8 @@ final class LanAsRootTest {
     assertThat(arrived.cards()).isEqualTo(task.cards());
     assertThat(switchPort(GUEST_MAC)).isEqualTo("h1");
     assertThat(link(namespace(arrived), "skguest0")).doesNotContain("UP");
-    assertThat(link(namespace(arrived), "eth0").contains("UP")).isEqualTo(driver.equals(Lans.BRIDGE));
+    assertThat(link(namespace(arrived), "eth0").contains("UP"))
+        .isEqualTo(driver.equals(Lans.BRIDGE));
     guest.pause();
     h2.networks.importFlows("vm.1", h1.networks.exportFlows("vm.1"));
     h2.networks.activate("vm.1");
@@ -299,7 +304,8 @@ final class LanAsRootTest {
     }
     var web = hosts.serve(h1.attach("web.1", Mode.OVERLAY, joined), "web");
     var guest = new StandIn(hosts, h1.attach(machine(List.of(attachment())))).inside;
-    guest.ip(List.of("address add 203.0.113.51/24 dev eth0", "address add " + ADDRESS + "/24 dev eth0"));
+    guest.ip(
+        List.of("address add 203.0.113.51/24 dev eth0", "address add " + ADDRESS + "/24 dev eth0"));
 
     assertThat(get(hosts.wire, "203.0.113.50")).isEqualTo("web 203.0.113.254");
     assertThat(get(hosts.wire, "203.0.113.51")).isEqualTo("vm 203.0.113.254");
@@ -422,7 +428,11 @@ final class LanAsRootTest {
   /// The port to which the LAN's switch sends the frames for a MAC address; empty if unknown.
   private String switchPort(String mac) throws IOException {
     var entries = hosts.wire.run("bridge", "fdb", "show", "br", "br0").lines();
-    return entries.filter(it -> it.startsWith(mac)).map(it -> it.split(" ", -1)[2]).findAny().orElse("");
+    return entries
+        .filter(it -> it.startsWith(mac))
+        .map(it -> it.split(" ", -1)[2])
+        .findAny()
+        .orElse("");
   }
 
   private void serveDhcp() throws IOException {

@@ -1,12 +1,12 @@
 package dev.skein.host.net;
 
-import java.util.HexFormat;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 
 import dev.skein.host.libc.Libc;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
+import java.util.HexFormat;
 import java.util.Optional;
 
 /// Broadcasts and receives the ARP packets (RFC 826) of one Ethernet link. Needs root. Not

@@ -180,7 +180,8 @@ public final class Firewall {
   /// Changes each chain of a hook. A chain's owner may delete it at any moment; a deleted chain
   /// neither drops packets nor holds our rules, so that is no error.
   private static List<String> forEachChain(
-      Namespace host, String hook, String prefix, boolean closedOnly, ChainChange change) throws IOException {
+      Namespace host, String hook, String prefix, boolean closedOnly, ChainChange change)
+      throws IOException {
     // Of routed packets, only IPv4 is forwarded.
     var families = hook.equals(INPUT) || prefix.equals(LAN_PORTS) ? "(ip|ip6|inet)" : "(ip|inet)";
     var chains = chains(host, hook, families, closedOnly);
@@ -197,8 +198,8 @@ public final class Firewall {
   }
 
   /// The chains of other programs, each as `FAMILY TABLE CHAIN`.
-  private static List<String> chains(Namespace host, String hook, String families, boolean closedOnly)
-      throws IOException {
+  private static List<String> chains(
+      Namespace host, String hook, String families, boolean closedOnly) throws IOException {
     var chains = new ArrayList<String>();
     var listing = JsonParser.parseString(host.run("nft", "-j", "list", "chains"));
     for (var element : listing.getAsJsonObject().getAsJsonArray("nftables")) {

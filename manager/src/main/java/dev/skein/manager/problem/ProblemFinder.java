@@ -1,6 +1,5 @@
 package dev.skein.manager.problem;
 
-import dev.skein.manager.node.query.LanParentProblems;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
@@ -8,6 +7,7 @@ import dev.skein.manager.floating.query.FloatingProblems;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.member.query.QuorumProblems;
 import dev.skein.manager.node.query.HostProblems;
+import dev.skein.manager.node.query.LanParentProblems;
 import dev.skein.manager.node.query.LogForwardingProblems;
 import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;

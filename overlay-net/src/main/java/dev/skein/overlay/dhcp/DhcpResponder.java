@@ -107,7 +107,9 @@ public final class DhcpResponder {
       if (card.equals(guest.getCards(0))) {
         put(out, ROUTER, gateway);
       }
-      if (guest.getCardsList().stream().takeWhile(each -> !each.equals(card)).allMatch(GuestCard::getLan)) {
+      if (guest.getCardsList().stream()
+          .takeWhile(each -> !each.equals(card))
+          .allMatch(GuestCard::getLan)) {
         put(out, NAME_SERVER, gateway);
       }
     }

@@ -1,7 +1,7 @@
 package dev.skein.overlay.wiring;
 
-import dev.skein.model.Lans;
 import dev.skein.model.Cidr;
+import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Guest;
@@ -126,7 +126,8 @@ final class GuestLinks {
       ipv4.add("tuntap add %s mode tap vnet_hdr group %d".formatted(tap, Vms.TAP_GROUP));
       if (card.getLan()) {
         // [LanLinks] brings it up.
-        ipv4.add("link set %s mtu %d group %d arp off".formatted(tap, card.getMtu(), Lans.LINK_GROUP));
+        ipv4.add(
+            "link set %s mtu %d group %d arp off".formatted(tap, card.getMtu(), Lans.LINK_GROUP));
         settings.put("net.ipv6.conf." + tap + ".disable_ipv6", "1");
         continue;
       }

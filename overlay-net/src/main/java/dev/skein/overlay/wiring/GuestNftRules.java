@@ -139,7 +139,8 @@ final class GuestNftRules {
         // The guest would answer the clients of its published ports through the LAN.
         rules.add(
             "iifname %s snat ip to %s"
-                .formatted(Uplinks.innerName(task), GuestLinks.routed(guest).getFirst().getGateway()));
+                .formatted(
+                    Uplinks.innerName(task), GuestLinks.routed(guest).getFirst().getGateway()));
       }
     }
     for (var i = 0; i < task.getLinksCount(); i++) {

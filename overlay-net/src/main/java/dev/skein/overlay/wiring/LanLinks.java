@@ -87,8 +87,10 @@ final class LanLinks {
     } else {
       // Older kernels refuse a name that the node's namespace has.
       if (!namespace.links().contains(port)) {
-        var add = "link add link %s name %s netns %s type macvlan mode bridge";
-        node.host().ip(List.of(add.formatted(parents.lower(link), port, namespace.file())));
+        var add =
+            "link add link %s name %s netns %s type macvlan mode bridge"
+                .formatted(parents.lower(link), port, namespace.file());
+        node.host().ip(List.of(add));
       }
       namespace.ip(List.of("link set dev %s name %s".formatted(port, name)));
     }

@@ -76,7 +76,8 @@ record MigrationTunnel(String link, Guest.Relay end) {
             "fdb replace %s dev %s dst %s vni %d self permanent"
                 .formatted(IpArguments.mac(far), tunnel, peer().getHostAddress(), vni() ^ 1)));
     namespace.disableIpv6(link);
-    var guest = Networks.bare(GuestLinks.routed(sandbox.record().getGuest()).getFirst().getAddresses(0));
+    var guest =
+        Networks.bare(GuestLinks.routed(sandbox.record().getGuest()).getFirst().getAddresses(0));
     namespace.ip(
         List.of(
             "address replace %s peer %s dev %s".formatted(own, far, link),

@@ -1,12 +1,12 @@
 package dev.skein.overlay.wiring;
 
-import dev.skein.proto.v1.SandboxRecord.Link;
 import dev.skein.model.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkEndpoint;
+import dev.skein.proto.v1.SandboxRecord.Link;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.InetSocketAddress;

@@ -1,8 +1,5 @@
 package dev.skein.overlay.wiring;
 
-import dev.skein.proto.v1.NodeInterface;
-import dev.skein.proto.v1.SandboxRecord.Link;
-import java.util.ArrayList;
 import com.google.protobuf.ByteString;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Firewall;
@@ -12,10 +9,13 @@ import dev.skein.host.net.NftChains;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
+import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.SandboxRecord;
+import dev.skein.proto.v1.SandboxRecord.Link;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -1,17 +1,17 @@
 package dev.skein.overlay.wiring;
 
-import java.util.List;
-import dev.skein.proto.v1.SandboxRecord.Link;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NetworkChanges;
 import dev.skein.model.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.SandboxRecord.Link;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 

@@ -1,6 +1,5 @@
 package dev.skein.overlay.wiring;
 
-import java.util.List;
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NetworkChanges;
@@ -9,6 +8,7 @@ import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.util.Collection;
+import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;

@@ -176,7 +176,12 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     told.getInterfacesList().stream()
         .filter(each -> ReportSanitizer.isWord(each.getName()))
         .limit(Lans.INTERFACES_MAX)
-        .map(each -> NodeInterface.newBuilder().setName(each.getName()).setBridge(each.getBridge()).setNoCarrier(each.getNoCarrier()))
+        .map(
+            each ->
+                NodeInterface.newBuilder()
+                    .setName(each.getName())
+                    .setBridge(each.getBridge())
+                    .setNoCarrier(each.getNoCarrier()))
         .forEach(taken::addInterfaces);
   }
 

@@ -173,7 +173,10 @@ public final class HealthProber {
   private InetSocketAddress target(WorkerTask task, int wanted) {
     var own = network(task);
     if (own.isPresent()) {
-      var guest = own.get().cards().stream().filter(card -> !card.getLan()).map(card -> Networks.bare(card.getAddresses(0)));
+      var guest =
+          own.get().cards().stream()
+              .filter(card -> !card.getLan())
+              .map(card -> Networks.bare(card.getAddresses(0)));
       return new InetSocketAddress(
           Stream.concat(guest, own.get().addresses().stream()).findFirst().orElse("127.0.0.1"),
           wanted);

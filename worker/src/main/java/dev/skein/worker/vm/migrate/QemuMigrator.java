@@ -1,9 +1,9 @@
 package dev.skein.worker.vm.migrate;
 
-import dev.skein.proto.v1.GuestCard;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
@@ -81,6 +81,7 @@ public final class QemuMigrator implements VmMigrator, MigrationTracker, AutoClo
 
   /// The jobs that an earlier daemon has begun.
   private final Set<String> recovered = ConcurrentHashMap.newKeySet();
+
   private volatile boolean closed;
 
   /// Touches neither the disk nor the network.
@@ -171,7 +172,8 @@ public final class QemuMigrator implements VmMigrator, MigrationTracker, AutoClo
   private void announce(String taskId, RunningVm vm) throws IOException {
     var cards = parts.network().ownNetwork(taskId).stream().flatMap(own -> own.cards().stream());
     if (cards.anyMatch(GuestCard::getLan)) {
-      vm.qmp().execute("announce-self", Map.of("initial", 50, "step", 100, "max", 550, "rounds", 5));
+      vm.qmp()
+          .execute("announce-self", Map.of("initial", 50, "step", 100, "max", 550, "rounds", 5));
     }
   }
 

@@ -48,7 +48,8 @@ final class LanGate {
         taps.isEmpty()
             ? chain("arriving", "input", "iifgroup") + chain("leaving", "output", "oifgroup")
             : String.join(
-                "", taps.stream().map(tap -> chain(tap, "ingress device " + tap, "iifgroup")).toList());
+                "",
+                taps.stream().map(tap -> chain(tap, "ingress device " + tap, "iifgroup")).toList());
     var open = "elements = { %d timeout %dms };".formatted(Lans.LINK_GROUP, millis);
     return "add table %1$s\ndelete table %1$s\ntable %1$s {\nset %2$s { type devgroup; flags timeout; %3$s }\n%4$s}"
         .formatted(

@@ -143,7 +143,8 @@ class TaskFencesTest {
 
     network.nft("flush ruleset");
     leaseFor(2 * HOUR);
-    assertThat(network.run("nft", "list", "ruleset")).contains("ipv4 timeout", "ipv6 timeout", "table arp");
+    assertThat(network.run("nft", "list", "ruleset"))
+        .contains("ipv4 timeout", "ipv6 timeout", "table arp");
     fences.apply(Map.of());
     assertThat(network.run("nft", "list", "ruleset")).isEmpty();
   }

@@ -573,8 +573,12 @@ class RealControlTest {
     docker.ok("network create -d overlay front2".split(" "));
     assertThat(docker.fails("network create -d overlay front".split(" ")))
         .contains("already exists");
+    assertThat(docker.fails("network create -d ipvlan plain".split(" ")))
+        .contains("use --driver overlay", "macvlan");
     assertThat(docker.fails("network create -d macvlan plain".split(" ")))
-        .contains("use --driver overlay");
+        .contains("needs the option parent");
+    assertThat(docker.fails("network create -d macvlan --config-from own plain".split(" ")))
+        .contains("-o parent.HOSTNAME=");
     assertThat(docker.fails("network rm host".split(" "))).contains("pre-defined");
     assertThat(docker.fails("network ls -f colour=red".split(" "))).contains("invalid filter");
 

@@ -6,6 +6,8 @@ import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.TaskSpec;
+import java.net.InetAddress;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
@@ -106,6 +108,12 @@ public final class Networks {
   public static String bare(String address) {
     var slash = address.indexOf('/');
     return slash < 0 ? address : address.substring(0, slash);
+  }
+
+  /// The MAC address that follows from an IPv4 address, so that no ARP cache is ever stale.
+  public static String mac(String ipv4) {
+    var bytes = InetAddress.ofLiteral(bare(ipv4)).getAddress();
+    return "02:42:" + HexFormat.ofDelimiter(":").formatHex(bytes, 0, 4);
   }
 
   /// Whether a member of a network may have this name or alias.

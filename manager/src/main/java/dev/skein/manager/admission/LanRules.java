@@ -24,7 +24,7 @@ final class LanRules {
 
   /// Whether the option has an effect in a LAN network.
   static boolean isOption(String key) {
-    return Lans.isParentOption(key) || key.equals(MODE_OPTION);
+    return Lans.isParentOption(key) || key.equals(MODE_OPTION) || key.equals(Networks.MTU_OPTION);
   }
 
   /// @param network with its subnets

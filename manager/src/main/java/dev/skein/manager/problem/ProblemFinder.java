@@ -13,6 +13,7 @@ import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.route.query.RouteProblems;
+import dev.skein.manager.service.query.DuplicateMacs;
 import dev.skein.manager.service.query.MemoryKills;
 import dev.skein.manager.service.query.PortProblems;
 import dev.skein.manager.service.query.ServiceProblems;
@@ -52,6 +53,7 @@ public final class ProblemFinder {
           ServiceProblems::of,
           PortProblems::of,
           RouteProblems::of,
+          DuplicateMacs::of,
           MemoryKills::of,
           StackProblems::of,
           ClusterBackupProblems::of,

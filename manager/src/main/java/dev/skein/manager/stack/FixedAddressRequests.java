@@ -4,6 +4,7 @@ import dev.skein.manager.network.FixedAddresses;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.Lans;
+import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
@@ -71,7 +72,9 @@ final class FixedAddressRequests {
     var used = new HashSet<String>();
     var dropped = new HashSet<String>();
     for (var config : configs) {
-      var mac = config.getMacAddress();
+      // As admission stores it, or each deployment would see a change.
+      var mac = LetterCase.lower(config.getMacAddress()).replace('-', ':');
+      config.setMacAddress(mac);
       if (!mac.isEmpty() && !(Lans.isLan(network(config.getTarget()).getSpec()) && used.add(mac))) {
         dropped.add(mac);
         config.clearMacAddress();

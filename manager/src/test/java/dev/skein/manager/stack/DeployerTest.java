@@ -604,6 +604,30 @@ class DeployerTest extends StackWorld {
   }
 
   @Test
+  void onlyAnAdminMakesALanNetworkAndOnlyAShareOpensItEvenInTheOwnStack() throws Throwable {
+    var lan =
+        network(
+            "shop_lan",
+            "shop",
+            "driver: 'macvlan' options { key: 'parent' value: 'eth0' }"
+                + " ipam { config { subnet: '192.168.1.0/24' } }");
+    assertThat(denied(() -> create(lan))).contains("macvlan");
+    entry("shop_web").setSpec(of("shop_web", ""));
+    file.getContentBuilder().addNetworks(lan.getNetwork().getSpec());
+    assertThat(denied(this::dryRun)).contains("macvlan");
+    asAdmin(() -> create(lan));
+
+    var joined =
+        "task_template { networks { target: 'shop_lan' mac_address: '02:00:00:00:00:01' } }";
+    assertThat(denied(() -> createByHand(of("shop_web", joined))))
+        .contains("is on the nodes' LAN", "--share-add network:shop_lan");
+    share("network:shop_lan");
+    createByHand(of("shop_web", joined));
+    update("shop_web", image("nginx:2"));
+    assertThat(service("shop_web").getSpec().getTaskTemplate().getNetworks(0).hasLan()).isTrue();
+  }
+
+  @Test
   void aRemovedNetworkInThePreviousSpecIsNoPrivilege() throws Throwable {
     create(network("shop_net", "shop", ""));
     var spec = of("shop_web", "task_template { networks { target: 'shop_net' } }");

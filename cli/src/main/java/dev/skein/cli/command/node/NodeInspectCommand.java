@@ -74,6 +74,10 @@ final class NodeInspectCommand {
           Json.text(resource, "DiscreteResourceSpec.Kind"),
           Json.text(resource, "DiscreteResourceSpec.Value"));
     }
+    sheet.section("Interfaces");
+    for (JsonElement link : Json.array(node, "Description.Interfaces")) {
+      sheet.item(Json.text(link, "Name") + (Json.flag(link, "Bridge") ? " (bridge)" : ""));
+    }
     sheet.section("Virtual Machines");
     JsonObject vm = Json.object(node, "Description.VM");
     if (!vm.isEmpty()) {

@@ -23,7 +23,8 @@ final class NetworkFallback {
     for (var service : older.getContentBuilder().getServicesBuilderList()) {
       var spec = service.getSpec();
       var task = service.getSpecBuilder().getTaskTemplateBuilder();
-      task.getNetworksBuilderList().forEach(each -> each.clearIpv4Address().clearIpv6Address());
+      task.getNetworksBuilderList()
+          .forEach(each -> each.clearIpv4Address().clearIpv6Address().clearMacAddress());
       if (!spec.equals(service.getSpec())) {
         addressed.add(spec.getName());
       }

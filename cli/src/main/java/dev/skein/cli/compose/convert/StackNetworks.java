@@ -2,6 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.value.PublishedPort;
+import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Ports;
@@ -24,6 +25,8 @@ import java.util.TreeMap;
 /// Maps the networks of a project, and how services join them and publish ports.
 final class StackNetworks {
   private static final String DEFAULT = "default";
+  private static final String MAC = "mac_address";
+  private static final String NO_LAN = "has no effect: only a LAN network has fixed MAC addresses";
 
   /// The option of a bridge network that gives the address of ports without one.
   private static final String PORT_ADDRESS = "com.docker.network.bridge.host_binding_ipv4";
@@ -57,6 +60,7 @@ final class StackNetworks {
     var joined = joined(service);
     var attachments = new TreeMap<String, NetworkAttachmentConfig>();
     var address = "";
+    var mayBeOnLan = false;
     for (var own : joined) {
       var network = declared.get(own.name());
       var name = namespace.name(network);
@@ -76,8 +80,18 @@ final class StackNetworks {
       attachment
           .setIpv4Address(own.get("ipv4_address").text())
           .setIpv6Address(own.get("ipv6_address").text());
+      // Only the managers know the driver of an external network.
+      if (!Networks.isLocal(name) && (StackNamespace.isExternal(network) || isLan(network))) {
+        mayBeOnLan = true;
+        attachment.setMacAddress(own.get(MAC).textOr(service.get(MAC).text()));
+      } else if (own.get(MAC).isSet()) {
+        own.get(MAC).warn(NO_LAN);
+      }
       attachments.put(name, attachment.build());
       address = network.get("driver_opts").get(PORT_ADDRESS).textOr(address);
+    }
+    if (!mayBeOnLan && service.get(MAC).isSet()) {
+      service.get(MAC).warn(NO_LAN);
     }
     var task = spec.getTaskTemplateBuilder().addAllNetworks(attachments.values());
     var mode = service.get("network_mode");
@@ -105,7 +119,7 @@ final class StackNetworks {
         service.get(key).error("does not go with " + advice);
       }
     }
-    for (var key : List.of("hostname", "dns", "dns_search", "dns_opt", "extra_hosts")) {
+    for (var key : List.of("hostname", "dns", "dns_search", "dns_opt", "extra_hosts", MAC)) {
       if (service.get(key).isSet()) {
         service.get(key).warn("has no effect with " + advice);
       }
@@ -151,12 +165,16 @@ final class StackNetworks {
     return isProcess && !networks.get(DEFAULT).isSet() ? List.of() : List.of(networks.get(DEFAULT));
   }
 
+  private static boolean isLan(ComposeKey network) {
+    return List.of(Lans.MACVLAN, Lans.BRIDGE).contains(network.get("driver").text());
+  }
+
   private NetworkSpec spec(ComposeKey network, String name) {
     var spec =
         NetworkSpec.newBuilder()
             .setName(name)
             .putAllLabels(namespace.labels(network.get("labels").pairs()))
-            .setDriver(Networks.OVERLAY)
+            .setDriver(isLan(network) ? network.get("driver").text() : Networks.OVERLAY)
             .putAllOptions(network.get("driver_opts").pairs())
             .removeOptions(PORT_ADDRESS)
             .setInternal(network.get("internal").isTrue())

@@ -42,7 +42,6 @@ final class UnmappedKeys {
     ignore("", "expose", "services in a network reach all of each other's ports");
     ignore("", "external_links", "join the other stack's network with `external: true`");
     ignore("", "gpus deploy.resources.reservations.devices", "list a GPU's files under devices");
-    ignore("", "mac_address", "the cluster assigns addresses");
     ignore("", "pre_stop", "a task only gets its stop_signal");
 
     ignore("", "userns_mode", "containers have the users of their node");
@@ -52,10 +51,7 @@ final class UnmappedKeys {
         "networks.*.",
         "link_local_ips",
         "the cluster assigns addresses, so reach the service by its name");
-    ignore(
-        "networks.*.",
-        "interface_name mac_address priority gw_priority",
-        "nodes set up the interfaces");
+    ignore("networks.*.", "interface_name priority gw_priority", "nodes set up the interfaces");
     ignore(
         "build.",
         "cache_from cache_to entitlements isolation no_cache_filter privileged provenance sbom"
@@ -83,8 +79,9 @@ final class UnmappedKeys {
         "not supported: use volume, bind, tmpfs or image");
     refuse(
         "networks.*.driver",
-        "(?!(overlay|bridge|default)$).+",
-        "not supported: use overlay, or `network_mode: host` for the node's network");
+        "(?!(overlay|bridge|default|macvlan|lan-bridge)$).+",
+        "not supported: use overlay, macvlan for addresses on the LAN, or `network_mode: host` for"
+            + " the node's network");
     for (var key : List.of("secrets.*.driver", "secrets.*.driver_opts")) {
       refuse(key, ".*", "there are no plugins for secrets: use file, environment or external");
     }

@@ -53,6 +53,7 @@ final class NetworkFields {
               .put("aliases", aliases)
               .put("ipv4_address", attachment.take("IPv4Address"))
               .put("ipv6_address", attachment.take("IPv6Address"))
+              .put("mac_address", attachment.take("MacAddress"))
               .put("driver_opts", attachment.take("DriverOpts")));
     }
     if (!exact) {

@@ -11,6 +11,7 @@ import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.model.Cidr;
 import dev.skein.model.ComposeOnlyFields;
 import dev.skein.model.Defaults;
+import dev.skein.model.Lans;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -141,7 +142,7 @@ final class TopLevelResources {
     var ipam = network.at("IPAM").without("Driver", "default");
     var subnets = new ArrayList<YamlMapping>();
     for (var subnet : ipam.each("Config")) {
-      if (!isAllocated(subnet)) {
+      if (options.containsKey(Lans.PARENT_OPTION) || !isAllocated(subnet)) {
         subnets.add(
             new YamlMapping()
                 .put("subnet", subnet.take("Subnet"))

@@ -92,6 +92,7 @@ class ComposeKeysTest {
           depends_on: {c: {condition: service_healthy, restart: true, required: false}}
           pre_start:
             - {command: a, image: i, user: u, privileged: true, working_dir: /w, environment: {B: c}, per_replica: true}
+          mac_address: "02:00:00:00:00:01"
           networks:
             own:
               aliases: [x]
@@ -99,11 +100,11 @@ class ComposeKeysTest {
               ipv4_address: 10.9.0.9
               ipv6_address: "fd00::9"
               link_local_ips: [169.254.0.9]
-              mac_address: "02:00:00:00:00:01"
               interface_name: eth9
               priority: 1
               gw_priority: 1
-            theirs:
+            theirs: {mac_address: "02:00:00:00:00:02"}
+            lan:
           ports:
             - {name: p, mode: host, host_ip: 127.0.0.1, target: 1, published: 2, protocol: udp, app_protocol: dns}
           tmpfs: [/run]
@@ -175,7 +176,6 @@ class ComposeKeysTest {
           gpus: all
           ipc: host
           isolation: process
-          mac_address: "02:00:00:00:00:01"
           mem_swappiness: 1
           memswap_limit: 1g
           models: [m]
@@ -203,6 +203,7 @@ class ComposeKeysTest {
             options: {a: b}
             config: [{subnet: 10.9.0.0/16, gateway: 10.9.0.2, ip_range: 10.9.1.0/24, aux_addresses: {a: 10.9.0.3}}]
         theirs: {external: true}
+        lan: {name: z, driver: macvlan, driver_opts: {parent: eth0}}
       volumes:
         own: {name: v, driver: local, driver_opts: {type: tmpfs, device: tmpfs}, labels: {a: b}}
         theirs: {external: true}
@@ -273,12 +274,6 @@ class ComposeKeysTest {
     }
     if (RESOLVED.matcher(key).matches()) {
       return "mapped";
-    }
-    // All values that are not refused give an overlay network.
-    if (key.equals("networks.*.driver")) {
-      return whole.conversion().content().getNetworks(0).getDriver().equals("overlay")
-          ? "mapped"
-          : "dropped";
     }
     var root = (ComposeValue.Mapping) without(project.root(), List.of(key.split("\\.", -1)));
     var lesser =

@@ -92,6 +92,36 @@ class StackExporterTest {
   }
 
   @Test
+  void aLanKeepsItsSubnetEvenInTheClustersPool(@TempDir Path project) throws IOException {
+    var original =
+        convert(
+            project,
+            """
+            name: shop
+            services:
+              dns:
+                image: pihole/pihole:6
+                mac_address: 00:11:22:33:44:55
+                networks: {default: {}, lan: {ipv4_address: 10.0.5.53}}
+            networks:
+              lan:
+                driver: macvlan
+                driver_opts: {parent: eth0.20}
+                ipam: {config: [{subnet: 10.0.5.0/24, gateway: 10.0.5.254}]}
+            """);
+    assertThat(original.getServices(0).getSpec().getTaskTemplate().getNetworksList())
+        .extracting(each -> each.getMacAddress())
+        .containsExactly("", "00:11:22:33:44:55");
+    assertThat(original.getNetworks(1).getDriver()).isEqualTo("macvlan");
+    serve(original);
+
+    var export = cli.run("stack", "export", "shop");
+
+    assertThat(export.err()).isEmpty();
+    assertThat(convert(project, export.out())).isEqualTo(original);
+  }
+
+  @Test
   void anExportConvertsToTheSameStackWithoutItsSecrets(@TempDir Path top) throws IOException {
     var project = top.resolve("project");
     Files.writeString(

@@ -54,6 +54,7 @@ public final class Problems {
   public static boolean impairsService(Problem problem) {
     return switch (problem.getType()) {
       case PROBLEM_TYPE_REPLICAS_FAILING,
+          PROBLEM_TYPE_DUPLICATE_MAC,
           PROBLEM_TYPE_JOB_FAILED,
           PROBLEM_TYPE_MEMORY_KILLS,
           PROBLEM_TYPE_ROUTE_UNANSWERED,

@@ -114,6 +114,30 @@ class NetworkDispatchTest {
   }
 
   @Test
+  void anOlderNodeNeverHearsOfALanNetwork() {
+    var lan = Network.newBuilder().setId("lan").setVni(1);
+    lan.getSpecBuilder().setName("lan").setDriver("macvlan").putOptions("parent", "eth0");
+    world.change(ChangeSets.create(Kinds.NETWORK, lan.build()).toBuilder());
+    var newer = hello("n1");
+    newer.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
+    var upgraded = world.open("n1", newer);
+    for (var node : List.of("n1", "n2")) {
+      var guest =
+          Objects.requireNonNull(world.store.state().task("t" + node.substring(1))).toBuilder();
+      guest
+          .setId("guest-" + node)
+          .setSlot(guest.getSlot() + 2)
+          .clearAttachments()
+          .addAttachmentsBuilder()
+          .setNetworkId("lan");
+      world.change(ChangeSets.create(guest.build()).toBuilder());
+    }
+
+    assertThat(endpoints(upgraded)).extracting(NetworkEndpoint::getId).contains("guest-n2");
+    assertThat(endpoints(n2)).extracting(NetworkEndpoint::getId).containsOnly("t1", "t2");
+  }
+
+  @Test
   void anAddressBelongsToTheLiveNodeThatHadItFirst() {
     world.pass(Duration.ofSeconds(1), n1, n2, n3);
     claim("n3", "192.168.0.3", "k3");

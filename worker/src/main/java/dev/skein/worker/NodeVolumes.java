@@ -13,7 +13,6 @@ import dev.skein.proto.v1.VolumeAnswersGrpc;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeNames;
 import dev.skein.proto.v1.VolumeOrders;
-import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeQuestion;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeUsers;
@@ -26,7 +25,6 @@ import dev.skein.worker.volume.checkpoint.NodeCheckpoints;
 import dev.skein.worker.volume.copy.RsyncCopier;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
-import dev.skein.worker.volume.job.GuestCheckpoints;
 import dev.skein.worker.volume.job.VmMigrator;
 import dev.skein.worker.volume.job.VolumeJobExecutor;
 import dev.skein.worker.volume.job.VolumeQueryHandler;
@@ -39,8 +37,6 @@ import dev.skein.worker.volume.store.VolumeGuard;
 import dev.skein.worker.volume.store.VolumeStaging;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
-import java.nio.file.Path;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -48,7 +44,6 @@ import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -110,7 +105,7 @@ final class NodeVolumes implements AutoCloseable {
                 runtimes.machines(),
                 config.directory().resolve("restic"),
                 config.clock()),
-            new NodeCheckpoints(store, new DisksAsFiles(), freezers, config.clock()),
+            new NodeCheckpoints(store, runtimes.machines().checkpoints(), freezers, config.clock()),
             this::send,
             config.clock(),
             VolumeJobExecutor.PATIENCE);
@@ -118,24 +113,6 @@ final class NodeVolumes implements AutoCloseable {
     questions = new VolumeQueryHandler(site, parts);
     watcher = new VolumeWatcher(containers);
     images = new StandbyImageFetcher(containers);
-  }
-
-  /// Leaves guests' disks to the copy of files, which freezes their VMs.
-  private static final class DisksAsFiles implements GuestCheckpoints {
-    @Override
-    public boolean covers(VolumeJob job) {
-      return false;
-    }
-
-    @Override
-    public Instant take(VolumeJob job, Path directory, Consumer<VolumeProgress> progress) {
-      throw new IllegalStateException("no volume is covered");
-    }
-
-    @Override
-    public void extract(String id, Path kept, Path data, Consumer<VolumeProgress> progress) {
-      throw new IllegalStateException("no volume is covered");
-    }
   }
 
   private static VolumeStaging staging(

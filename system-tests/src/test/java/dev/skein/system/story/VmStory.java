@@ -306,6 +306,12 @@ abstract class VmStory extends ContainerLabStory {
   void aStopPressesThePowerButtonAndTheNextGuestFindsTheKeptDisk() throws Exception {
     var old = running("erp");
     inside("erp", "echo unflushed >/data/last");
+    var identify =
+        "cd /sys/class; cat dmi/id/product_uuid dmi/id/product_serial net/eth0/address; readlink"
+            + " net/eth0";
+    var identity = inside("erp", identify);
+    assertThat(identity.replace('\n', ' '))
+        .startsWith(ps("erp", "{{.UUID}} {{.UUID}} {{.MacAddresses}} "));
 
     skein("service update -d --force erp");
 
@@ -322,6 +328,7 @@ abstract class VmStory extends ContainerLabStory {
     assertDiskIsIntact();
     assertThat(inside("erp", "cat /data/last")).isEqualTo("unflushed");
     assertThat(inside("erp", "cat /www/boot-id")).isNotEqualTo(bootId);
+    assertThat(inside("erp", identify)).isEqualTo(identity);
   }
 
   @Test

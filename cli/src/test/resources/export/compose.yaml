@@ -95,6 +95,8 @@ services:
         ssh_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA ann]
         user_data: "#!/bin/sh\necho $$HOME\n"
         keep_disk: root
+        cdroms: [rescue:1, drivers:1]
+        boot_cdrom: true
         disks: [{source: foreign, size: 1g, name: archive, read_only: true}]
         pci_devices: ["0000:01:00.0"]
         qemu_args: [-rtc, base=localtime]

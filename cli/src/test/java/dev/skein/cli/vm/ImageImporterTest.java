@@ -5,6 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.Arrays;
+import dev.skein.host.oci.PackedImage;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.image.BuildProgress;
@@ -39,6 +41,7 @@ class ImageImporterTest {
   private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
   private List<String> changes = List.of();
   private String config = "";
+  private List<PackedImage> companions = List.of();
 
   /// 4 MiB with a boot sector, and data at both ends.
   @BeforeEach
@@ -108,8 +111,41 @@ class ImageImporterTest {
         }
       }
       config = manifest.config().json().toString();
+      companions = result.companions();
       return result.image().top().digest() + "\n" + String.join("\n", result.advice());
     }
+  }
+
+  @Test
+  void anIsoBecomesADiscAndBringsAnEmptyDiskThatNeverChanges() throws IOException {
+    sh("mkdir cd; head -c 2048 disk.raw >cd/boot; xorrisofs -o data.iso cd");
+    sh("xorrisofs -b boot -no-emul-boot -o bios.iso cd; xorrisofs -e boot -no-emul-boot -o efi.iso cd");
+
+    assertThat(imported("data.iso")).contains("does not boot", "--cdrom old:1");
+    assertThat(companions).isEmpty();
+    assertThat(imported("efi.iso")).contains("--firmware uefi");
+    changes = List.of("LABEL dev.skein.vm.cpus=2");
+    assertThat(imported("bios.iso"))
+        .contains("--keep-disk old,size=20g --cdrom old:1 old:empty-disk")
+        .doesNotContain("--firmware");
+    sh("tar -xOf layer0 disk/disc.iso | cmp - bios.iso");
+    // Kept disks lie on this layer.
+    assertThat(companions.getFirst().manifests().getFirst().layers().getFirst().digest())
+        .isEqualTo("sha256:LAYER");
+  }
+
+  @Test
+  void aHybridIsoIsADiskOnlyOnRequestAndOneThatIsCutOffIsRefused() throws IOException {
+    sh("mkdir cd; cp disk.raw cd; xorrisofs -o hybrid.iso cd; head -c 1M hybrid.iso >cut.iso");
+    patch("hybrid.iso", 510, "55aa");
+    write("udf.iso", 16 * 2048, Arrays.copyOf("\0BEA01\1".getBytes(UTF_8), 2048));
+
+    assertThat(imported("hybrid.iso")).contains("--cdrom");
+    assertThat(printed.toString(UTF_8)).contains("--format raw takes it as a disk");
+    assertThat(imported("hybrid.iso", "raw")).contains("--keep-disk").doesNotContain("--cdrom");
+    assertThat(imported("udf.iso")).contains("--cdrom");
+    assertRefused("cut.iso", "cut off before its end");
+    assertThat(imported("cut.iso", "iso")).contains("--cdrom");
   }
 
   private void assertHasTheDisk() throws IOException {

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
+import dev.skein.worker.vm.VmLab;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
@@ -426,6 +427,30 @@ abstract class VmStory extends ContainerLabStory {
         "the service is gone",
         () -> assertThat(manager.fails(words("image rm legacy:1"))).contains("old copy legacy.1"));
     assertThat(skein("image prune --cluster --all -f")).doesNotContain("legacy");
+  }
+
+  @Test
+  @Order(16)
+  @ReleaseOnly(
+      cheaper = {"VmRuntimeTest#aDiscBootsUntilTheDiskDoesUnlessItIsToComeFirst", "VmRulesTest"})
+  void aMachineIsInstalledFromAnIsoMigratesWithItAndEjectsIt() throws Exception {
+    var iso = VmLab.installer(directory, VmLab.HALT);
+    importImage(iso, "setup:1");
+    skein(
+        "service create -d --name fresh --vm --memory 32m --stop-grace-period 1s"
+            + " --keep-disk fresh,size=1g --cdrom setup:1 setup:empty-disk");
+    var task = Json.text(running("fresh"), "ID");
+    awaitLog("fresh", "D");
+    assertThat(manager.fails(words("image rm setup:1"))).contains("service fresh");
+
+    skein("task migrate fresh");
+    assertThat(ps("fresh", "{{.ID}}")).isEqualTo(task);
+    importImage(iso, "setup:2");
+    skein("service update --eject fresh");
+
+    awaitLog("fresh", "1");
+    skein("image rm setup:1 setup:2");
+    skein("service rm fresh");
   }
 
   private static List<String> versions() throws IOException {

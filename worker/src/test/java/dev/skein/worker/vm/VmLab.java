@@ -2,6 +2,7 @@ package dev.skein.worker.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.model.TaskImages;
 import com.google.protobuf.TextFormat;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
@@ -19,6 +20,7 @@ import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -32,6 +34,10 @@ public final class VmLab {
   /// Adds 1 to the first byte of the second sector, and prints it as a line on the serial port.
   private static final String COUNT =
       "31c08ed88ec0bb007eb9020030f6b80102cd13fe07b80103cd13baf8038a070430eeb00aee";
+
+  /// Copies the disc's second sector to the disk's first, and prints the line `D`.
+  private static final String INSTALL =
+      "31c08ed88ec0bb007eb90100ba8000b80103cd13baf803b044eeb00aee";
 
   /// What a guest does after it has counted its boot.
   public static final String HALT = "f4ebfd";
@@ -82,12 +88,27 @@ public final class VmLab {
         .array();
   }
 
+  /// Makes an ISO file that boots by BIOS, and installs a guest that counts its boots. The installer
+  /// and the guest both end with `ending`.
+  public static Path installer(Path directory, String ending) throws IOException {
+    var files = Files.createDirectories(directory.resolve("installer"));
+    var boot = ByteBuffer.allocate(2048).put(HexFormat.of().parseHex(INSTALL + ending));
+    Files.write(files.resolve("boot"), boot.put(512, disk(ending), 0, 512).array());
+    var iso = directory.resolve("installer.iso");
+    Layers.run("xorrisofs", "-quiet", "-b", "boot", "-no-emul-boot", "-o", iso + "", files + "");
+    return iso;
+  }
+
   /// Pushes an image with one disk, and returns its name.
   public String image(String ending) throws IOException {
+    return image(disk(ending));
+  }
+
+  String image(byte[] content) throws IOException {
     var files = containers.directory.resolve("guest" + ++images);
     var disk = Files.createDirectories(files.resolve("disk")).resolve("disk.img");
     // As in KubeVirt's images, which others than the owner can't read.
-    Files.setAttribute(Files.write(disk, disk(ending)), "unix:mode", 0440);
+    Files.setAttribute(Files.write(disk, content), "unix:mode", 0440);
     return containers.registry.push("guest" + images, "1", Map.of(), List.of(Layers.pack(files)));
   }
 
@@ -110,8 +131,8 @@ public final class VmLab {
   }
 
   public VmRuntime.FetchedVm fetch(TaskSpec spec) throws IOException {
-    var image = Objects.requireNonNull(spec.container()).spec().getImage();
-    return runtime.fetch(spec.id(), List.of(image), _ -> {});
+    var images = TaskImages.of(Objects.requireNonNull(spec.container()).spec());
+    return runtime.fetch(spec.id(), images, _ -> {});
   }
 
   public RunningTask run(TaskSpec spec) throws Exception {

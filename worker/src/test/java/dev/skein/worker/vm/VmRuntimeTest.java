@@ -8,6 +8,7 @@ import static dev.skein.worker.vm.VmLab.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.model.Discs;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.VmIdentity;
@@ -76,6 +77,23 @@ class VmRuntimeTest {
     }
     assertThat(boots(task("bus", ends, "disk_bus: DISK_BUS_" + bus, further.toString())))
         .containsExactly("1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"VIRTIO", "IDE"})
+  void aDiscBootsUntilTheDiskDoesUnlessItIsToComeFirst(String bus, @TempDir Path directory)
+      throws Exception {
+    var empty = lab.image(new byte[(int) MIB]);
+    var disc = lab.image(Files.readAllBytes(VmLab.installer(directory, POWER_OFF)));
+    var hardware = "disk_bus: DISK_BUS_" + bus;
+    var kept = volume("installed-" + bus, "/", 8 * MIB);
+    var discs = kept + " mounts {%s} mounts {%s}".formatted(Discs.mount(0, disc), Discs.mount(1, stays));
+
+    assertThat(boots(task("install", empty, hardware, discs))).containsExactly("D");
+    assertThat(boots(task("installed", empty, hardware, discs))).containsExactly("1");
+    assertThat(boots(task("rescue", empty, hardware + " boot_cdrom: true", discs)))
+        .containsExactly("D");
+    assertThat(boots(task("ejected", empty, hardware, kept))).containsExactly("2");
   }
 
   private static List<String> bootsReplica(String id, String settings, boolean fresh)

@@ -86,6 +86,20 @@ class VmFlagsTest {
   }
 
   @Test
+  void discsAreInsertedInTheirOrderAndEjectedTogether() {
+    create("--vm", "--cdrom", "setup:1", "--cdrom", "drivers:1", "--boot-cdrom", "empty");
+    var spec = skein.body("POST");
+    assertThat(spec).containsSubsequence("setup:1", "/cdrom/0", "drivers:1", "/cdrom/1");
+    assertThat(spec).contains("\"BootCDROM\":true");
+
+    skein
+        .on("GET /services/erp", "{\"ID\": \"s1\", \"Spec\": %s}".formatted(spec))
+        .on("POST /services/s1/update", "{}");
+    assertThat(skein.run("service", "update", "-d", "--eject", "erp").err()).isEmpty();
+    assertThat(skein.body("POST /services/s1/update")).doesNotContain("cdrom", "BootCDROM");
+  }
+
+  @Test
   void onlyAListingWithMachinesHasTheAccelerator() {
     skein
         .on("GET /services/erp", "{\"ID\": \"s1\"}")

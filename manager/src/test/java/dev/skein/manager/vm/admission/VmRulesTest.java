@@ -3,6 +3,11 @@ package dev.skein.manager.vm.admission;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.ImageRef;
+import dev.skein.manager.image.admission.ImageAdmission;
+import dev.skein.model.Discs;
 import com.google.protobuf.TextFormat;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.mutation.Mutation;
@@ -80,6 +85,27 @@ class VmRulesTest {
     world.change(ChangeSets.create(Kinds.IMAGE, image.build()));
   }
 
+  @Test
+  void aDiscIsPinnedAndKeepsItsImageOnlyUntilItIsEjected() throws Exception {
+    store(1, "cpus", "1");
+    var digest = "sha256:" + "1".repeat(64);
+    var disc = " mounts {%s}".formatted(Discs.mount(0, "legacy:1"));
+    create(machine("empty", KEPT + disc, "vm {disk_bus: DISK_BUS_SATA}"));
+    assertThat(Discs.of(template())).containsExactly(Discs.mount(0, "legacy:1@" + digest));
+    assertThat(NodeRequirements.of(world.service("erp")).featureLevel())
+        .isEqualTo(Feature.FEATURE_PROJECTS_VALUE);
+    var removal = new ImageAdmission.Remove(ImageRef.newBuilder().setRef("legacy:1").build());
+    assertThatThrownBy(() -> admit(removal)).hasMessageContaining("service erp names it");
+
+    update(withImage("empty").setTaskTemplate(Discs.ejected(template())), false);
+    admit(removal);
+
+    assertThat(world.state().objects(Kinds.IMAGE).get(digest)).isNull();
+    var back = UpdateServiceRequest.newBuilder().setRef("erp").setRollback(true).build();
+    assertThatThrownBy(() -> admit(new Mutation.UpdateService(back, world.now())))
+        .hasMessageContaining("would insert the disc legacy:1, which is no image of the cluster");
+  }
+
   private void host(String name, long memoryBytes, VmSupport.Builder support) {
     world
         .nodes(name)
@@ -113,6 +139,10 @@ class VmRulesTest {
           mounts {type: MOUNT_TYPE_VOLUME source: '../a' target: '/'} | "" | invalid volume name
           mounts {type: MOUNT_TYPE_VOLUME source: 'a' target: '/' read_only: true} | "" | read-only
           mounts {type: MOUNT_TYPE_VOLUME source: 'a' target: '/' volume_options {disk_bytes: 10}} | "" | write a unit
+          mounts {type: MOUNT_TYPE_IMAGE source: 'A' target: '/cdrom/0' read_only: true} | "" | invalid image 'A'
+          mounts {type: MOUNT_TYPE_IMAGE source: 'a' target: '/cdrom/4' read_only: true} | "" | invalid disc
+          mounts {type: MOUNT_TYPE_IMAGE source: 'a' target: '/cdrom/0'} | "" | is read-only
+          "" | vm {boot_cdrom: true}               | give it one with --cdrom
           "" | networks {target: 'host'}           | network host
           "" | vm {cpus: 256}                      | 1 to 255
           "" | vm {firmware: FIRMWARE_UEFI disk_bus: DISK_BUS_SAS} | use sata or virtio

@@ -164,7 +164,7 @@ public record ImageImporter(
             empty.familiar() + " is an empty disk to install on.",
             "An installer without virtio drivers, as of Windows, needs --disk-bus sata"
                 + " --network-card e1000.",
-            "Install with: skein service create --name %1$s --vm --memory 2g%2$s --keep-disk %1$s,size=20g --cdrom %3$s %4$s"
+            "Install with: skein service create --name %1$s --vm --memory 2g%2$s --keep-disk %1$s,size=20g --restart-condition on-failure --cdrom %3$s %4$s"
                 .formatted(
                     service(),
                     disc.needsUefi() ? " --firmware uefi" : "",

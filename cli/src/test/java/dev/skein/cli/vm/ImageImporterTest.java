@@ -5,14 +5,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.Arrays;
-import dev.skein.host.oci.PackedImage;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.image.BuildProgress;
 import dev.skein.cli.image.CommandWorkspace;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.ImageImport;
+import dev.skein.host.oci.PackedImage;
 import dev.skein.model.ImageName;
 import dev.skein.testcluster.Ova;
 import java.io.ByteArrayOutputStream;
@@ -22,6 +21,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -119,19 +119,21 @@ class ImageImporterTest {
   @Test
   void anIsoBecomesADiscAndBringsAnEmptyDiskThatNeverChanges() throws IOException {
     sh("mkdir cd; head -c 2048 disk.raw >cd/boot; xorrisofs -o data.iso cd");
-    sh("xorrisofs -b boot -no-emul-boot -o bios.iso cd; xorrisofs -e boot -no-emul-boot -o efi.iso cd");
+    sh(
+        "xorrisofs -b boot -no-emul-boot -o bios.iso cd; xorrisofs -e boot -no-emul-boot -o efi.iso"
+            + " cd");
 
     assertThat(imported("data.iso")).contains("does not boot", "--cdrom old:1");
     assertThat(companions).isEmpty();
     assertThat(imported("efi.iso")).contains("--firmware uefi");
     changes = List.of("LABEL dev.skein.vm.cpus=2");
     assertThat(imported("bios.iso"))
-        .contains("--keep-disk old,size=20g --cdrom old:1 old:empty-disk")
+        .contains("--keep-disk old,size=20g", "--cdrom old:1 old:empty-disk")
         .doesNotContain("--firmware");
     sh("tar -xOf layer0 disk/disc.iso | cmp - bios.iso");
     // Kept disks lie on this layer.
     assertThat(companions.getFirst().manifests().getFirst().layers().getFirst().digest())
-        .isEqualTo("sha256:LAYER");
+        .isEqualTo("sha256:f0436b7bd2cb58312572119288457c54ca5a6a9d4d10da76caac63f34008ed8a");
   }
 
   @Test

@@ -517,7 +517,8 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void getStackHistory(StackRequest request, StreamObserver<StackHistory> observer) {
-    UnaryResponse.to(observer, () -> StackViews.history(sight(), request.getName()));
+    UnaryResponse.to(
+        observer, () -> StackViews.history(sight(), request.getName(), clock.instant()));
   }
 
   // ---- Routes

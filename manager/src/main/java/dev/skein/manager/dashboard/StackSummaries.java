@@ -138,7 +138,8 @@ record StackSummaries(ViewContext context) {
         .forEach(view::addProblems);
     if (stack != null) {
       view.setStatus(status(stack)).setRollbackRevision(StackViews.rollbackRevision(stack));
-      view.addAllRevisions(StackViews.history(context.scope, name).getRevisionsList().reversed());
+      view.addAllRevisions(
+          StackViews.history(context.scope, name, context.now).getRevisionsList().reversed());
     }
     return view.build();
   }

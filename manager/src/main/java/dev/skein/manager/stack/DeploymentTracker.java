@@ -103,6 +103,10 @@ final class DeploymentTracker {
     var service = state.serviceByName(name);
     var waiting =
         StackServiceStatus.newBuilder().setName(name).setState(STACK_SERVICE_STATE_WAITING);
+    var awaited = Stacks.latest(stack).getAwaited();
+    if (!awaited.isEmpty()) {
+      return new Member(wanted, waiting.setMessage("waits for " + awaited), null);
+    }
     for (var dependency : wanted.getDependsOnList()) {
       if (!holds(dependency)) {
         return new Member(wanted, waiting.setMessage("waits for " + awaited(dependency)), null);

@@ -10,6 +10,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
+import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Times;
@@ -115,6 +116,13 @@ public final class StackAdmission {
             .setRollbackOnFailure(request.getRollbackOnFailure())
             .setPrune(request.getPrune())
             .addAllRemovals(draft.removals());
+    if (request.hasCheckpointKeep()) {
+      new CheckpointRules(state, now).checkKeep(Times.duration(request.getCheckpointKeep()));
+      revision
+          .setAwaited("the checkpoint")
+          .getCheckpointBuilder()
+          .setKeep(request.getCheckpointKeep());
+    }
     var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
     dryRun.answer().addAllWarnings(draft.warnings());
@@ -128,7 +136,17 @@ public final class StackAdmission {
     } else if (stack.hasExpiry()) {
       dryRun.answer().addWarnings("with this deployment, stack " + name + " no longer expires");
     }
-    if (isCurrent(state, stack, definition, revision, dryRun)) {
+    var isCurrent = isCurrent(state, stack, definition, revision, dryRun);
+    if (revision.hasCheckpoint()) {
+      dryRun
+          .answer()
+          .setCheckpoint(true)
+          .addAllWarnings(
+              isCurrent && !Stacks.isDeploying(stack)
+                  ? List.of("no checkpoint is taken, because nothing changes")
+                  : CheckpointSteps.warnings(state, name, revision));
+    }
+    if (isCurrent) {
       return renewed.equals(stack)
           ? unchanged(stack, dryRun)
           : decided(state, renewed, dryRun, List.of());
@@ -202,17 +220,30 @@ public final class StackAdmission {
     requireSeen(state, request.getName());
     var stack = StackRevisions.withCompleted(state, StackViews.stack(state, request.getName()));
     requireNotRemoved(state, stack);
+    // The data may follow a rollback that has left it alone, or that has failed.
+    var number =
+        request.getRevision() == 0 && request.getCheckpoint()
+            ? Stacks.latest(stack).getRestores()
+            : request.getRevision();
     var target =
-        request.getRevision() == 0
-            ? StackRevisions.earlierGood(stack)
-            : StackViews.revision(stack, request.getRevision());
+        number == 0 ? StackRevisions.earlierGood(stack) : StackViews.revision(stack, number);
     if (target == null) {
       throw Rejection.precondition(
           "stack %s has no earlier successful revision to roll back to", request.getName());
     }
     var revision = signed(StackRevisions.restoring(state, stack, target));
+    var warnings =
+        request.getCheckpoint()
+            ? RevertSteps.admit(state, stack, target, revision, now)
+            : RevertSteps.offer(stack, target, now);
     var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, List.of(), next, List.of(), new StackErrors());
+    warnings.stream()
+        .filter(warning -> !dryRun.answer().getWarningsList().contains(warning))
+        .forEach(dryRun.answer()::addWarnings);
+    if (request.getCheckpoint()) {
+      dryRun.answer().setCheckpoint(true).setRestores(target.getNumber());
+    }
     return isCurrent(state, stack, Stacks.definition(state, target), revision, dryRun)
         ? unchanged(stack, dryRun)
         : decided(state, next, dryRun, List.of());
@@ -349,12 +380,16 @@ public final class StackAdmission {
             && asked.getTimeout().equals(latest.getTimeout())
             && asked.getRollbackOnFailure() == latest.getRollbackOnFailure()
             && asked.getPrune() == latest.getPrune()
+            && asked.hasCheckpoint() == latest.hasCheckpoint()
+            && asked.hasRevert() == latest.hasRevert()
             && asked.getRestores() == latest.getRestores()
             && definition.getUntouchedList().equals(present.getUntouchedList())
             && definition.getSecretsList().equals(present.getSecretsList())
             && definition.getConfigsList().equals(present.getConfigsList());
     var isDone =
-        dryRun.isNeedless() && latest.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+        dryRun.isNeedless()
+            && !asked.hasRevert()
+            && latest.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
     return (isRepeated || isDone) && DefinitionMapper.isSame(definition, present);
   }
 

@@ -16,6 +16,7 @@ import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.GoDuration;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
@@ -42,9 +43,10 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Carries out the deployments of stacks, one step a round: networks, secrets and configs, then
-/// each service once its dependencies hold, then the removals. Between deployments it removes the
-/// stacks that have expired, and forgets those of which nothing is left.
+/// Carries out the deployments of stacks, one step a round: a checkpoint or the return to one, then
+/// networks, secrets and configs, then each service once its dependencies hold, then the removals.
+/// Between deployments it removes the stacks that have expired, and forgets those of which nothing
+/// is left.
 ///
 /// Each step also writes the stack, so that it fails if a user has just changed or removed that.
 /// The planner runs last in a round, so that no task is planned for a step that fails.
@@ -53,7 +55,7 @@ public final class StackPlanner implements Planner {
   static final Duration UPLOAD_TIME = Duration.ofMinutes(1);
 
   /// A step ends when its changes have this size.
-  private static final int STEP_BYTES = 128 << 10;
+  static final int STEP_BYTES = 128 << 10;
 
   private final IdSource ids;
 
@@ -102,6 +104,7 @@ public final class StackPlanner implements Planner {
 
   private static boolean concerns(DirtyKeys dirty, ClusterState state, Stack stack) {
     return dirty.stacks()
+        || dirty.volumeJobs()
         || !dirty.nodes().isEmpty()
         || !dirty.services().isEmpty()
         || dirty.slots().stream()
@@ -174,6 +177,9 @@ public final class StackPlanner implements Planner {
         if (definition.getId().isEmpty()) {
           throw Rejection.invalid("the revision was not stored in time: deploy it again");
         }
+        if (!revision.getAwaited().isEmpty()) {
+          return handleVolumes();
+        }
         if (!revision.getPrepared()) {
           prepare();
           if (!isIdle()) {
@@ -199,6 +205,19 @@ public final class StackPlanner implements Planner {
         failure = new DeploymentTracker.Failure(subject + refused.getMessage(), "");
       }
       return StackRevisions.failed(state, stack, failure, deployment.statuses(), now);
+    }
+
+    private Stack handleVolumes() throws Rejection {
+      if (!changesAt.isAfter(now)) {
+        throw Rejection.precondition(
+            "not deployed within %s: it waits for %s",
+            GoDuration.format(timeout().toNanos()), revision.getAwaited());
+      }
+      return StackRevisions.withLatest(
+          stack,
+          revision.hasRevert()
+              ? RevertSteps.next(trial, name, revision, ids)
+              : CheckpointSteps.next(trial, name, revision, ids));
     }
 
     /// The state may have changed since the request was admitted, and nobody has admitted the

@@ -150,9 +150,9 @@ final class StackRevisions {
     var revision =
         ended(stack, services)
             .setState(DeploymentState.DEPLOYMENT_STATE_FAILED)
-            .setMessage(SpecDiff.shortened(failure.message(), MESSAGE_CHARACTERS))
+            .setMessage(SpecDiff.shortened(failure.message(), MESSAGE_CHARACTERS) + data(stack))
             .setFailedTaskId(failure.taskId());
-    if (!revision.getRollbackOnFailure()) {
+    if (!revision.getRollbackOnFailure() || hasChangedNothing(Stacks.latest(stack))) {
       return withLatest(stack, revision);
     }
     var good = earlierGood(stack);
@@ -168,6 +168,28 @@ final class StackRevisions {
       rollback.setDeployer(revision.getDeployer());
     }
     return begun(withLatest(stack, revision), rollback, now);
+  }
+
+  /// Whether the revision has not got beyond taking or copying a checkpoint.
+  static boolean hasChangedNothing(StackRevision revision) {
+    return !revision.getAwaited().isEmpty() && !revision.getRevert().getStopping();
+  }
+
+  /// Says how a failure of the latest revision leaves the stack's data.
+  private static String data(Stack stack) {
+    var revision = Stacks.latest(stack);
+    var name = stack.getSpec().getName();
+    if (hasChangedNothing(revision)) {
+      return "; nothing was changed";
+    } else if (revision.getAwaited().isEmpty()) {
+      return CheckpointSteps.isTaken(revision)
+          ? "; to return to the data from before it: skein stack rollback --checkpoint " + name
+          : "";
+    }
+    return revision.getRevert().getSwitching()
+        ? "; the stack is stopped, and some volumes may have returned: repeat the rollback"
+        : "; the data is unchanged, and the stack is stopped: repeat the rollback, or run \"skein stack start %s\""
+            .formatted(name);
   }
 
   private static StackRevision.Builder ended(Stack stack, List<StackServiceStatus> services) {

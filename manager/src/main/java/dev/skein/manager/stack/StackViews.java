@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
@@ -79,12 +80,15 @@ public final class StackViews {
   }
 
   /// Returns the revisions, as the caller may read them.
-  public static StackHistory history(ReadScope scope, String name) throws Rejection {
+  public static StackHistory history(ReadScope scope, String name, Instant now) throws Rejection {
     var stack = stack(scope, name);
     var history = StackHistory.newBuilder();
     for (var revision : stack.getRevisionsList()) {
-      history
-          .addRevisionsBuilder()
+      var summary = history.addRevisionsBuilder();
+      if (CheckpointSteps.isTaken(revision) && now.isBefore(CheckpointSteps.expiry(revision))) {
+        summary.setCheckpointExpiresAt(Times.timestamp(CheckpointSteps.expiry(revision)));
+      }
+      summary
           .setRevision(revision.getNumber())
           .setCreatedAt(revision.getCreatedAt())
           .setState(revision.getState())

@@ -86,7 +86,7 @@ final class StopStartSteps {
   private StackServiceStatus stop(Service service) throws Rejection {
     var name = service.getSpec().getName();
     if (service.getStopped()) {
-      return isDown(service)
+      return isDown(state, service)
           ? status(name, StackServiceState.STACK_SERVICE_STATE_DONE, "stopped")
           : waiting(name, "its tasks to end");
     }
@@ -98,25 +98,31 @@ final class StopStartSteps {
     }
     for (var other : chosen.values()) {
       var user = other.getSpec().getName();
-      if (!isDown(other) && needs(user).anyMatch(each -> each.getService().equals(name))) {
+      if (!isDown(state, other) && needs(user).anyMatch(each -> each.getService().equals(name))) {
         return waiting(name, user + " to stop");
       }
     }
     if (changes.isEmpty()) {
-      var stopped = service.toBuilder().setStopped(true).clearUpdateStatus().clearStoppedSlots();
-      tasks(service)
-          .map(Task::getSlot)
-          .filter(slot -> slot > 0 && slot <= VolumeLocator.SLOT_MAX)
-          .distinct()
-          .sorted()
-          .forEach(stopped::addStoppedSlots);
-      changes.add(ChangeSets.update(stopped.build()));
-      changes.addAll(Stacks.interruption(state, stopped.build()));
+      var stopped = stopped(state, service);
+      changes.add(ChangeSets.update(stopped));
+      changes.addAll(Stacks.interruption(state, stopped));
     }
     return waiting(name, "its tasks to end");
   }
 
-  private boolean isDown(Service service) {
+  /// Returns a service that runs as stopped.
+  static Service stopped(ClusterState state, Service service) {
+    var stopped = service.toBuilder().setStopped(true).clearUpdateStatus().clearStoppedSlots();
+    tasks(state, service)
+        .map(Task::getSlot)
+        .filter(slot -> slot > 0 && slot <= VolumeLocator.SLOT_MAX)
+        .distinct()
+        .sorted()
+        .forEach(stopped::addStoppedSlots);
+    return stopped.build();
+  }
+
+  static boolean isDown(ClusterState state, Service service) {
     return service.getStopped()
         && state.tasksOfService(service.getId()).stream()
             .noneMatch(task -> SlotHistory.mayStillRun(task, state));
@@ -125,7 +131,7 @@ final class StopStartSteps {
   private StackServiceStatus start(Service service) {
     var name = service.getSpec().getName();
     if (request.getRerun() && !JobRuns.isJob(service) && changes.isEmpty()) {
-      tasks(service)
+      tasks(state, service)
           .filter(task -> ServiceStates.hasCompleted(service, task))
           .filter(task -> Times.instant(task.getCreatedAt()).isBefore(now))
           .limit(StateLimits.CHANGES_PER_SET - 1)
@@ -173,7 +179,7 @@ final class StopStartSteps {
     return dependencies.getOrDefault(service, List.of()).stream();
   }
 
-  private Stream<Task> tasks(Service service) {
+  private static Stream<Task> tasks(ClusterState state, Service service) {
     return state.tasksOfService(service.getId()).stream().filter(TaskStates::wantsToRun);
   }
 

@@ -11,6 +11,10 @@
 ///    conflicts with a user's newer request.
 /// 4. `OrphanedServices` keeps a service that has left the file from running beside its successor.
 ///
+/// While a revision has `awaited`, the planner takes only `CheckpointSteps` for the volumes that
+/// `CheckpointCoverage` finds, or for a rollback `RevertSteps`, whose jobs `VolumeJobPlanner`
+/// holds.
+///
 /// `ExpiringStacks` removes a stack at its expiry. If its volumes go too, the `Stack` stays until
 /// `StackVolumeSweeper` has had the nodes set aside all that `StackVolumes` finds.
 ///

@@ -344,7 +344,9 @@ class StackPlannerTest extends StackWorld {
       deploy();
     }
     assertThat(status(12).getState()).isEqualTo(DEPLOYMENT_STATE_SUPERSEDED);
-    assertThat(StackViews.history(ReadScope.all(world.state()), "shop").getRevisionsList())
+    assertThat(
+            StackViews.history(ReadScope.all(world.state()), "shop", world.now())
+                .getRevisionsList())
         .extracting(RevisionSummary::getRevision)
         .containsExactly(1L, 4L, 5L, 6L, 7L, 8L, 9L, 10L, 11L, 12L, 13L);
     world.passWorking(ofMinutes(2));

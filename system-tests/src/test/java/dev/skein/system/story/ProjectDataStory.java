@@ -113,4 +113,50 @@ abstract class ProjectDataStory extends ContainerLabStory {
     skein("stack rollback keep");
     awaitRows("keep_old", "ded");
   }
+
+  /// A job adds the version to the data, and each task of `app` logs its version and the data.
+  private static String versioned(String version) throws Exception {
+    var text =
+        """
+        x-common: &common
+          image: %s
+          network_mode: host
+          environment: [V=%s]
+          volumes: [schema:/db]
+        services:
+          migrate:
+            <<: *common
+            command: [sh, -c, 'printf $$V >>/db/rows']
+          app:
+            <<: *common
+            restart: always
+            command: [sh, -c, 'echo rows=$$V:$$(cat /db/rows).; trap exit TERM; sleep 100000 & wait']
+            depends_on: {migrate: {condition: service_completed_successfully}}
+            deploy: {update_config: {monitor: 1ms}}
+        volumes: {schema: {}}
+        """
+            .formatted(image(), version);
+    return Files.writeString(directory.resolve("compose.yaml"), text).toString();
+  }
+
+  @Test
+  @Order(4)
+  void aRollbackWithTheCheckpointUndoesAMigration() throws Exception {
+    skein("stack deploy -c ? undo", versioned("1"));
+    skein("stack deploy --checkpoint -c ? undo", versioned("2"));
+    awaitRows("undo_app", "2:12");
+    assertThat(skein("stack history undo")).containsPattern("(?m)^2 .* until 20");
+
+    var result = manager.run("stack", "rollback", "--checkpoint", "undo");
+
+    assertThat(result.code()).as(result.err()).isZero();
+    assertThat(result.err()).containsOnlyOnce("volume undo_schema loses all that was written");
+    Await.until(
+        "each version has seen only its own data",
+        SOON,
+        () ->
+            assertThat(skein("service logs --raw undo_app").lines())
+                .containsExactlyInAnyOrder("rows=1:1.", "rows=2:12.", "rows=1:1."));
+    skein("stack rm undo");
+  }
 }

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
-import dev.skein.worker.vm.VmLab;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
@@ -18,6 +17,7 @@ import dev.skein.testcluster.Ova;
 import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.sandbox.Guest;
 import dev.skein.worker.sandbox.Layers;
+import dev.skein.worker.vm.VmLab;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -68,7 +68,7 @@ public final class Layers {
     return layer;
   }
 
-  static String run(String... command) throws IOException {
+  public static String run(String... command) throws IOException {
     var process = new ProcessBuilder(command).redirectErrorStream(true).start();
     var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     if (process.onExit().join().exitValue() != 0) {

@@ -2,8 +2,8 @@ package dev.skein.worker.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.TaskImages;
 import com.google.protobuf.TextFormat;
+import dev.skein.model.TaskImages;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DriverConfig;
@@ -88,8 +88,8 @@ public final class VmLab {
         .array();
   }
 
-  /// Makes an ISO file that boots by BIOS, and installs a guest that counts its boots. The installer
-  /// and the guest both end with `ending`.
+  /// Makes an ISO file that boots by BIOS, and installs a guest that counts its boots. The
+  /// installer and the guest both end with `ending`.
   public static Path installer(Path directory, String ending) throws IOException {
     var files = Files.createDirectories(directory.resolve("installer"));
     var boot = ByteBuffer.allocate(2048).put(HexFormat.of().parseHex(INSTALL + ending));

@@ -8,8 +8,8 @@ import static dev.skein.worker.vm.VmLab.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.Discs;
 import dev.skein.host.process.Programs;
+import dev.skein.model.Discs;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.VmIdentity;
 import dev.skein.testing.ReleaseOnly;
@@ -87,7 +87,8 @@ class VmRuntimeTest {
     var disc = lab.image(Files.readAllBytes(VmLab.installer(directory, POWER_OFF)));
     var hardware = "disk_bus: DISK_BUS_" + bus;
     var kept = volume("installed-" + bus, "/", 8 * MIB);
-    var discs = kept + " mounts {%s} mounts {%s}".formatted(Discs.mount(0, disc), Discs.mount(1, stays));
+    var discs =
+        kept + " mounts {%s} mounts {%s}".formatted(Discs.mount(0, disc), Discs.mount(1, stays));
 
     assertThat(boots(task("install", empty, hardware, discs))).containsExactly("D");
     assertThat(boots(task("installed", empty, hardware, discs))).containsExactly("1");

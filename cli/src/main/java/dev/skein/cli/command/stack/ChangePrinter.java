@@ -37,7 +37,7 @@ final class ChangePrinter {
       answer.getChangesList().forEach(change -> changes.add(ProtoJson.toJson(change)));
       volumes.forEach(volume -> changes.add(ProtoJson.toJson(volume)));
       context.out().println(Json.writeIndented(changes));
-    } else if (answer.getChangesCount() == 0 && volumes.isEmpty()) {
+    } else if (answer.getChangesCount() == 0 && volumes.isEmpty() && answer.getRestores() == 0) {
       context.println("Stack " + stack + " is up to date.");
     } else {
       answer.getChangesList().forEach(change -> lines(change).forEach(context::printOneLine));

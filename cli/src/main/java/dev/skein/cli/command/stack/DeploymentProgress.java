@@ -75,7 +75,7 @@ final class DeploymentProgress {
       begun.getChangesList().forEach(change -> progress.say(ChangePrinter.headline(change)));
       if (arguments.is("detach")) {
         progress.say(
-            begun.getChangesCount() == 0
+            isUnchanged(begun)
                 ? "Nothing to change in stack %s.".formatted(stack)
                 : "Revision %d of stack %s is being deployed."
                     .formatted(begun.getRevision(), stack));
@@ -87,15 +87,19 @@ final class DeploymentProgress {
     }
   }
 
-  private int follow(DeployStackResponse begun) throws IOException {
+  /// A return to a checkpoint may change nothing but the data.
+  private static boolean isUnchanged(DeployStackResponse begun) {
+    return begun.getChangesCount() == 0 && begun.getRestores() == 0;
+  }
 
-    var end = await(begun.getRevision(), begun.getChangesCount() == 0);
+  private int follow(DeployStackResponse begun) throws IOException {
+    var end = await(begun.getRevision(), isUnchanged(begun));
     if (end == null) {
       return interrupted();
     }
     if (end.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
       say(
-          (begun.getChangesCount() == 0
+          (isUnchanged(begun)
                   ? "Stack %s is up to date (revision %d)."
                   : "Stack %s is deployed (revision %d).")
               .formatted(stack, end.getRevision()));

@@ -19,6 +19,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.model.GoDuration;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DeployStackRequest;
@@ -37,6 +38,8 @@ final class StackDeployCommands {
 
   /// The leader answers an identical request with the revision that it has made of the first.
   private static final int ATTEMPTS = 3;
+
+  private static final int CHECKPOINT_DAYS = 7;
 
   private static final String TOO_OLD_TO_EXPIRE =
       "This daemon or the leader is too old for --expires: upgrade the cluster.";
@@ -68,11 +71,19 @@ final class StackDeployCommands {
         .flags(
             Flag.bool("build", "Build the images even if their files are unchanged"),
             Flag.bool("rollback-on-failure", "Take the whole stack back if it fails"),
+            Flag.bool("checkpoint", "First take a checkpoint of the stack's volumes"),
+            Flag.of(
+                    "checkpoint-keep",
+                    "duration",
+                    "How long the checkpoint stays",
+                    GoDuration::parseWithDays)
+                .byDefault(CHECKPOINT_DAYS + "d"),
             Flag.duration("timeout", "Fail if the stack is not healthy by then").byDefault("10m"))
         .flags(DeploymentProgress.FLAGS)
         .examples(
             "skein stack deploy",
             "skein stack deploy --rollback-on-failure -c compose.yaml -c production.yaml shop",
+            "skein stack deploy --checkpoint",
             "skein stack deploy --expires 7d --expire-volumes pr-42",
             "skein stack deploy --service web")
         .calls(
@@ -128,7 +139,7 @@ final class StackDeployCommands {
           send(client, images.asTheyWouldBe().setDryRun(true)),
           binds.changed());
     }
-    if (images.needPublishing() || request.hasExpiresAfter()) {
+    if (images.needPublishing() || request.hasExpiresAfter() || request.hasCheckpointKeep()) {
       // A build takes long, and moves a tag: first let the leader find the request's errors.
       var tried = send(client, images.unpublished().setDryRun(true));
       if (request.hasExpiresAfter() && !tried.hasExpiresAt()) {
@@ -177,6 +188,12 @@ final class StackDeployCommands {
       request.setExpireVolumes(arguments.is("expire-volumes"));
     } else if (arguments.is("expire-volumes")) {
       throw new UsageException("--expire-volumes needs --expires with a time");
+    }
+    if (arguments.is("checkpoint")) {
+      request.setCheckpointKeep(Times.proto(Duration.ofDays(CHECKPOINT_DAYS)));
+      arguments.copyDuration("checkpoint-keep", request::setCheckpointKeep);
+    } else if (arguments.has("checkpoint-keep")) {
+      throw new UsageException("--checkpoint-keep needs --checkpoint");
     }
     if (request.getPrune() && !chosen.isEmpty()) {
       throw new UsageException("--prune does not go with single services");
@@ -227,8 +244,7 @@ final class StackDeployCommands {
     var target = StackLookup.query(request.getName(), "deploy").toString();
     for (var attempt = 1; ; attempt++) {
       try {
-        return StackLookup.call(
-            () -> client.post(target, request.build(), DeployStackResponse.getDefaultInstance()));
+        return StackLookup.change(client, target, request.build(), request.hasCheckpointKeep());
       } catch (UnknownOutcomeException e) {
         if (attempt == ATTEMPTS) {
           throw e;

@@ -6,15 +6,19 @@ import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.RevisionSummary;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.StackHistory;
 import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.Predicate;
 
 /// `skein stack history` and `skein stack rollback`
 final class StackHistoryCommands {
@@ -39,8 +43,18 @@ final class StackHistoryCommands {
             .field("CreatedAt", each -> Times.instant(each.getCreatedAt()).toString())
             .column("User", RevisionSummary::getUser)
             .column("State", each -> state(each.getState()))
-            .field("Restores", RevisionSummary::getRestores)
-            .column("Message", RevisionSummary::getMessage);
+            .field("Restores", RevisionSummary::getRestores);
+    Function<RevisionSummary, String> checkpoint =
+        each ->
+            each.hasCheckpointExpiresAt()
+                ? "until " + Instant.ofEpochSecond(each.getCheckpointExpiresAt().getSeconds())
+                : "";
+    if (history.getRevisionsList().stream().anyMatch(RevisionSummary::hasCheckpointExpiresAt)) {
+      listing.column("Checkpoint", checkpoint);
+    } else {
+      listing.field("Checkpoint", checkpoint);
+    }
+    listing.column("Message", RevisionSummary::getMessage);
     return ListingFlags.print(context, arguments, listing.addAll(history.getRevisionsList()));
   }
 
@@ -53,14 +67,19 @@ final class StackHistoryCommands {
     return Leaf.of(
             "[OPTIONS] [STACK]",
             "Take a stack back to an earlier revision, with its configs and secrets. What tasks"
-                + " have written stays as it is.")
+                + " have written stays as it is, unless you give --checkpoint.")
         .flags(
             Flag.of("to", "revision", "The revision to go back to", Flag::readPositive)
-                .byDefault("the last good one"))
+                .byDefault("the last good one"),
+            Flag.bool("checkpoint", "Also return the volumes to the data that revision left"),
+            Confirmation.FORCE)
         .flags(BindConflictCheck.FLAG)
         .flags(DeploymentProgress.FLAGS)
         .naming(StackLookup.NAMING)
-        .examples("skein stack rollback shop", "skein stack rollback --dry-run --to 3 shop")
+        .examples(
+            "skein stack rollback shop",
+            "skein stack rollback --checkpoint shop",
+            "skein stack rollback --dry-run --to 3 shop")
         .calls(StackHistoryCommands::rollBack);
   }
 
@@ -71,18 +90,26 @@ final class StackHistoryCommands {
         RollbackStackRequest.newBuilder()
             .setName(stack)
             .setRevision(arguments.number("to", 0L))
-            .setDryRun(arguments.is("dry-run"))
-            .build();
+            .setCheckpoint(arguments.is("checkpoint"))
+            .setDryRun(arguments.is("dry-run"));
+    var target = StackLookup.query(stack, "rollback").toString();
     var binds = new BindConflictCheck(context, arguments, client, stack);
-    binds.previewRollback(request.getRevision());
+    List<String> told = List.of();
+    if (!request.getCheckpoint()) {
+      binds.previewRollback(request.getRevision());
+    } else if (!request.getDryRun()) {
+      var tried = StackLookup.change(client, target, request.clone().setDryRun(true).build(), true);
+      told = tried.getWarningsList();
+      Confirmation.warnFirst(context, arguments, told);
+      request.setRevision(tried.getRestores());
+    }
     binds.judge(request.getDryRun());
     if (!request.getDryRun()) {
       binds.announceRollback(request.getRevision());
     }
-    var target = StackLookup.query(stack, "rollback").toString();
-    var answer =
-        StackLookup.call(
-            () -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
+    var answer = StackLookup.change(client, target, request.build(), request.getCheckpoint());
+    var news = answer.getWarningsList().stream().filter(Predicate.not(told::contains)).toList();
+    answer = answer.toBuilder().clearWarnings().addAllWarnings(news).build();
     return request.getDryRun()
         ? ChangePrinter.preview(context, arguments, stack, answer, binds.changed())
         : StackRoutes.report(

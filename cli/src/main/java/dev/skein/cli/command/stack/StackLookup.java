@@ -1,5 +1,7 @@
 package dev.skein.cli.command.stack;
 
+import com.google.protobuf.Message;
+import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.compose.convert.ConvertedStack;
@@ -10,6 +12,7 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.Service;
 import java.io.IOException;
 import java.util.Collection;
@@ -79,6 +82,28 @@ final class StackLookup {
     }
     throw new FailureException(
         "stack %s has no service %s: it has %s".formatted(stack, given, String.join(", ", known)));
+  }
+
+  /// Asks for a deployment or a rollback.
+  ///
+  /// @param checkpoint whether the request has one. An older leader ignores it, so send a dry run
+  ///   first
+  static DeployStackResponse change(
+      EngineClient client, String target, Message request, boolean checkpoint) throws IOException {
+    try {
+      var answer =
+          call(() -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
+      if (answer.getCheckpoint() == checkpoint) {
+        return answer;
+      }
+    } catch (ApiException e) {
+      if (!checkpoint
+          || !String.valueOf(e.getMessage()).matches("(?s).*\\bCheckpoint(Keep)?\\b.*")) {
+        throw e;
+      }
+    }
+    throw new FailureException(
+        "This daemon or the leader is too old for --checkpoint: upgrade the cluster.");
   }
 
   /// Makes a call, and explains the answer of a daemon or a leader that knows no stacks.

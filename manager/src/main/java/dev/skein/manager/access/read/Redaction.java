@@ -83,6 +83,7 @@ public final class Redaction {
           SpreadPreference spread_descriptor
           StackDefinition untouched
           StackRevision definition_id removals failed_task_id user
+          StackRevert job_ids
           StackServiceStatus name
           Task service_id node_id moved_from migration_id
           TaskSpec runtime
@@ -121,7 +122,7 @@ public final class Redaction {
           ProxyOutage reason
           Rearrangement message
           Reboot message
-          StackRevision message
+          StackRevision message awaited
           StackServiceStatus message
           TaskStatus message err
           UpdateStatus message

@@ -10,7 +10,9 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.StackRevisionOrBuilder;
 import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
@@ -33,7 +35,19 @@ public final class Stacks {
   public static final List<Kind<?>> KINDS =
       List.of(Kinds.SERVICE, Kinds.NETWORK, Kinds.SECRET, Kinds.CONFIG);
 
+  /// The origin of the jobs by which a rollback returns a stack's volumes to a checkpoint.
+  public static final String ROLLBACK = "rollback";
+
   private Stacks() {}
+
+  /// The rollback that has begun a job; an empty revision if it is gone.
+  public static StackRevision rollbackOf(ClusterState state, VolumeJob job) {
+    return state.objects(Kinds.STACK).values().stream()
+        .flatMap(stack -> stack.getRevisionsList().stream())
+        .filter(revision -> revision.getRevert().getJobIdsList().contains(job.getId()))
+        .findFirst()
+        .orElse(StackRevision.getDefaultInstance());
+  }
 
   /// The name of the object's stack; empty if it belongs to none.
   public static <M extends Message> String owner(Kind<M> kind, M object) {
@@ -85,7 +99,7 @@ public final class Stacks {
   }
 
   /// The revision's definition; an empty one if it is gone.
-  public static StackDefinition definition(ClusterState state, StackRevision revision) {
+  public static StackDefinition definition(ClusterState state, StackRevisionOrBuilder revision) {
     return Objects.requireNonNullElse(
         state.objects(Kinds.STACK_DEFINITION).get(revision.getDefinitionId()),
         StackDefinition.getDefaultInstance());

@@ -151,6 +151,16 @@ public final class VolumeBackupRules {
 
   /// Returns a warning that names the service's writable mounts which a backup omits, if any.
   public static List<String> uncovered(ServiceSpec spec) {
+    var names = omitted(spec);
+    return names.isEmpty()
+        ? List.of()
+        : List.of(
+            "the backups of %s do not cover %s: keep such data in a named volume"
+                .formatted(spec.getName(), String.join(", ", names)));
+  }
+
+  /// Describes the service's writable mounts that backups and checkpoints omit.
+  public static List<String> omitted(ServiceSpec spec) {
     var task = spec.getTaskTemplate();
     var mounts = task.getContainerSpec().getMountsList();
     var names = new ArrayList<String>();
@@ -164,11 +174,7 @@ public final class VolumeBackupRules {
         && mounts.stream().noneMatch(it -> it.getTarget().equals("/"))) {
       names.add("the guest's disk, which is not kept");
     }
-    return names.isEmpty()
-        ? List.of()
-        : List.of(
-            "the backups of %s do not cover %s: keep such data in a named volume"
-                .formatted(spec.getName(), String.join(", ", names)));
+    return names;
   }
 
   private static String uncoveredKind(MountSpec mount, ServiceSpec spec) {

@@ -64,11 +64,16 @@ public final class CheckpointRules {
               + " letter or digit first",
           NAME_CHARS_MAX);
     }
+    checkKeep(keep);
+    var draft = VolumeJob.newBuilder().setId(id).setType(VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT);
+    return rules.begin(draft.setCheckpointName(name).setKeepOld(Times.proto(keep)), group);
+  }
+
+  /// Refuses a time for which no checkpoint is kept.
+  public void checkKeep(Duration keep) throws Rejection {
     if (!keep.isPositive() || keep.compareTo(KEEP_MAX) > 0) {
       throw invalid("a checkpoint is kept for more than 0s and at most %dd", KEEP_MAX.toDays());
     }
-    var draft = VolumeJob.newBuilder().setId(id).setType(VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT);
-    return rules.begin(draft.setCheckpointName(name).setKeepOld(Times.proto(keep)), group);
   }
 
   /// Returns the job that returns to a checkpoint, on the checkpoint's node. It fails there without

@@ -18,6 +18,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -28,6 +29,7 @@ import dev.skein.model.NodeStates;
 import dev.skein.model.StandbySettings;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeClaim;
@@ -185,7 +187,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         fail(job, "the standby's node did not take over in time");
         return;
       }
-      if (!isThrough(job)) {
+      if (isHeld(job) || !isThrough(job)) {
         return;
       }
       if (!VolumeJobs.stopsTasks(job)) {
@@ -220,6 +222,18 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       plan.update(next.build());
       stop(job);
       isOver = true;
+    }
+
+    /// A stack's volumes return together, once its rollback has stopped the services.
+    private boolean isHeld(VolumeJob job) {
+      var rollback = job.getOrigin().equals(Stacks.ROLLBACK) ? Stacks.rollbackOf(state, job) : null;
+      if (rollback == null || rollback.getRevert().getSwitching()) {
+        return false;
+      }
+      if (rollback.getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYING) {
+        fail(job, "the rollback of its stack has ended");
+      }
+      return true;
     }
 
     /// Whether the job must wait for a disruption budget. A budget that never allows all of the

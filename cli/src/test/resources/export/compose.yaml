@@ -88,6 +88,8 @@ services:
         cpus: 2
         memory: 4g
         firmware: bios
+        secure_boot: false
+        tpm: true
         disk_bus: scsi
         network_card: e1000
         machine_type: pc-q35-7.2

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.NetworkCard;
+import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VmSpec;
@@ -36,6 +37,11 @@ public final class Vms {
 
   /// The beginning of the labels by which an image describes its hardware.
   public static final String LABEL = "dev.skein.vm.";
+
+  /// What a node needs further packages for. Each has the capability `vm: NAME`.
+  public static final String TPM = "TPM";
+
+  public static final String SECURE_BOOT = "Secure Boot";
 
   /// The group of tap devices and of QEMU. Some kernels let only root open a tap without one.
   public static final int TAP_GROUP = 1_899_999_999;
@@ -73,7 +79,6 @@ public final class Vms {
       VmSpec.newBuilder()
           .setCpus(1)
           .setMemoryBytes(512L << 20)
-          .setFirmware(Firmware.FIRMWARE_BIOS)
           .setDiskBus(DiskBus.DISK_BUS_VIRTIO)
           .setNetworkCard(NetworkCard.NETWORK_CARD_VIRTIO)
           .build();
@@ -88,6 +93,41 @@ public final class Vms {
   public static boolean isScsi(DiskBus bus) {
     return List.of(DiskBus.DISK_BUS_SCSI, DiskBus.DISK_BUS_SAS, DiskBus.DISK_BUS_PVSCSI)
         .contains(bus);
+  }
+
+  /// Why the filled hardware can't have the Secure Boot that it asks for; "" if nothing is wrong.
+  public static String secureBootConflict(VmSpec hardware) {
+    var type = hardware.getMachineType();
+    if (!hardware.getSecureBoot()) {
+      return "";
+    } else if (hardware.getFirmware() != Firmware.FIRMWARE_UEFI) {
+      return "Secure Boot needs UEFI: give --firmware uefi, or --secure-boot=false";
+    } else if (hardware.getDiskBus() == DiskBus.DISK_BUS_IDE) {
+      return "Secure Boot needs a q35 machine, which has no IDE: give --disk-bus sata";
+    }
+    return type.isEmpty() || type.startsWith("pc-q35-")
+        ? ""
+        : "Secure Boot does not work on %s: give a --machine-type pc-q35-VERSION".formatted(type);
+  }
+
+  /// Why the node can't give a machine its TPM or Secure Boot; "" if it can.
+  public static String securityLack(VmSpec hardware, NodeDescription node) {
+    if (hardware.getTpm() && !offers(node, TPM)) {
+      return "it offers no TPM: install the package swtpm there";
+    }
+    return hardware.getSecureBoot() && !offers(node, SECURE_BOOT)
+        ? "it has no firmware with Secure Boot: install the package ovmf there"
+        : "";
+  }
+
+  /// The name of a node's capability for [#TPM] or [#SECURE_BOOT].
+  public static String capability(String feature) {
+    return RuntimeKind.VM.id() + ": " + feature;
+  }
+
+  private static boolean offers(NodeDescription node, String feature) {
+    return node.getCapabilitiesList().stream()
+        .anyMatch(each -> each.getAvailable() && each.getName().equals(capability(feature)));
   }
 
   public static boolean isVm(TaskSpec spec) {
@@ -122,12 +162,15 @@ public final class Vms {
   /// The spec, with the image's labels and then the defaults for what it leaves unset. Throws
   /// [IllegalArgumentException] for an invalid label.
   public static VmSpec filled(VmSpec spec, Map<String, String> imageLabels) {
-    return DEFAULTS.toBuilder()
-        .mergeFrom(ofLabels(imageLabels))
-        .mergeFrom(ofLabels(spec.getImageLabelsMap()))
-        .mergeFrom(spec)
-        .clearImageLabels()
-        .build();
+    var filled =
+        DEFAULTS.toBuilder()
+            .mergeFrom(ofLabels(imageLabels))
+            .mergeFrom(ofLabels(spec.getImageLabelsMap()))
+            .mergeFrom(spec);
+    if (filled.getFirmware() == Firmware.FIRMWARE_UNSPECIFIED) {
+      filled.setFirmware(filled.getSecureBoot() ? Firmware.FIRMWARE_UEFI : Firmware.FIRMWARE_BIOS);
+    }
+    return filled.clearImageLabels().build();
   }
 
   /// The hardware of an admitted machine, as far as the managers know it.
@@ -188,6 +231,8 @@ public final class Vms {
             case LABEL + "disk-bus" -> spec.setDiskBus(named(what, value, DiskBus.values()));
             case LABEL + "network-card" ->
                 spec.setNetworkCard(named(what, value, NetworkCard.values()));
+            case LABEL + "tpm" -> spec.setTpm(isTrue(what, value));
+            case LABEL + "secure-boot" -> spec.setSecureBoot(isTrue(what, value));
             default -> {}
           }
         });
@@ -202,7 +247,9 @@ public final class Vms {
     labels.put(LABEL + "firmware", name(spec.getFirmware()));
     labels.put(LABEL + "disk-bus", name(spec.getDiskBus()));
     labels.put(LABEL + "network-card", name(spec.getNetworkCard()));
-    labels.values().removeIf(value -> value.equals("0") || value.equals("unspecified"));
+    labels.put(LABEL + "tpm", Boolean.toString(spec.getTpm()));
+    labels.put(LABEL + "secure-boot", Boolean.toString(spec.getSecureBoot()));
+    labels.values().removeAll(List.of("0", "unspecified", "false"));
     return labels;
   }
 
@@ -228,6 +275,13 @@ public final class Vms {
                         .formatted(
                             what,
                             choices.stream().map(Vms::name).collect(Collectors.joining(", ")))));
+  }
+
+  private static boolean isTrue(String what, String text) {
+    if (!text.matches("true|false")) {
+      throw new IllegalArgumentException(what + " must be true or false");
+    }
+    return text.equals("true");
   }
 
   private static long number(String what, String text, long min, long max) {

@@ -496,6 +496,12 @@ public final class ServiceOptions {
                   "x-skein.vm.firmware",
                   "Firmware")
               .flag("firmware", "Firmware of a virtual machine"),
+          row(VM, "SecureBoot", SWITCH, "x-skein.vm.secure_boot", "Secure Boot")
+              .flag("secure-boot", "Let a virtual machine's UEFI start only signed boot loaders")
+              .exportsZero(),
+          row(VM, "TPM", SWITCH, "x-skein.vm.tpm", "TPM")
+              .flag("tpm", "Give a virtual machine a TPM 2.0")
+              .exportsZero(),
           row(
                   VM,
                   "DiskBus",

@@ -310,7 +310,7 @@ public record ImageImporter(
     return new Result(
         settings.of(layers, labels),
         List.of(
-            "%s --cpus %d --memory %s --firmware %s --disk-bus %s --network-card %s, with %s."
+            "%s --cpus %d --memory %s --firmware %s --disk-bus %s --network-card %s%s%s, with %s."
                 .formatted(
                     origin,
                     hardware.getCpus(),
@@ -318,6 +318,8 @@ public record ImageImporter(
                     Vms.name(hardware.getFirmware()),
                     Vms.name(hardware.getDiskBus()),
                     Vms.name(hardware.getNetworkCard()),
+                    hardware.getSecureBoot() ? " --secure-boot" : "",
+                    hardware.getTpm() ? " --tpm" : "",
                     HumanUnits.count(disks.size(), "disk")),
             "Give these flags of \"service create\" to change that. Without --keep-disk, each start"
                 + " begins with the imported disks.",

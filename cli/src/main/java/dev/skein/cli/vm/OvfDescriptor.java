@@ -292,7 +292,7 @@ public final class OvfDescriptor {
         warnings.add(
             "network card %1$d is left out unless the service has %1$d networks".formatted(cards));
       } else if (item.text("ResourceSubType").equals("vmware.vtpm")) {
-        leftOut("the TPM");
+        hardware.setTpm(true);
       } else if (!DISKS.contains(type) && !CONTROLLERS_AND_SCREEN.contains(type)) {
         leftOut(
             "the "
@@ -341,18 +341,29 @@ public final class OvfDescriptor {
         case "uefi.secureboot.enabled=true",
             "bootoptions.efisecurebootenabled=true",
             "secureboot=true" ->
-            leftOut("secure boot");
+            hardware.setSecureBoot(true);
         case "vtpm=true",
             "trustedplatformmodule=v1_2",
             "trustedplatformmodule=v2_0",
             "trustedplatformmodule=host",
             "trustedplatformmodule=swtpm" ->
-            leftOut("the TPM");
+            hardware.setTpm(true);
         default -> {}
       }
     }
     if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {
       leftOut("the firmware's list of boot entries");
+    } else {
+      // The setting stays behind in a machine that has been switched to a BIOS.
+      hardware.clearSecureBoot();
+    }
+    if (hardware.getSecureBoot()) {
+      warnings.add("Secure Boot gets the node's standard keys: enroll the guest's own keys again");
+    }
+    if (hardware.getTpm()) {
+      warnings.add(
+          "the machine gets a new, empty TPM 2.0, without the old TPM's keys: a disk that the TPM"
+              + " unlocks, as with BitLocker, asks for its recovery key");
     }
     if (system.text("VirtualSystemType").startsWith("xen-")) {
       warnings.add(
@@ -367,7 +378,8 @@ public final class OvfDescriptor {
       hardware.setDiskBus(
           replaced(
               "disk controller", "IDE with " + disks.size() + " disks", DiskBus.DISK_BUS_SATA));
-    } else if (!Vms.canBoot(hardware.build())) {
+    } else if (!Vms.canBoot(hardware.build())
+        || (bus == DiskBus.DISK_BUS_IDE && hardware.getSecureBoot())) {
       hardware.setDiskBus(replaced("disk controller", Vms.name(bus), DiskBus.DISK_BUS_SATA));
     } else if (bus == DiskBus.DISK_BUS_SCSI) {
       warnings.add(

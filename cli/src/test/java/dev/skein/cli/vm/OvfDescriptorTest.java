@@ -87,11 +87,23 @@ class OvfDescriptorTest {
             item("Item", "ResourceType=1", "ResourceSubType=vmware.vtpm"),
             "<vmw:Config vmw:key='firmware' vmw:value='efi'/>",
             "<vmw:Config vmw:key='bootOptions.efiSecureBootEnabled' vmw:value='true'/>");
-    assertThat(hardware(ovf)).isEqualTo("4 sata uefi 1073741824 vmxnet3");
+    assertThat(hardware(ovf)).isEqualTo("4 sata uefi 1073741824 vmxnet3 true true");
     assertThat(ovf.disks()).extracting(OvfDescriptor.Disk::path).containsExactly("a", "b", "");
     assertThat(ovf.disks().getLast().capacity()).isEqualTo(2_000_000_000);
     assertThat(String.join("\n", ovf.warnings()))
-        .contains("pvscsi is replaced by sata", "CD-ROM", "network card 2", "TPM", "secure boot");
+        .contains("pvscsi is replaced by sata", "CD-ROM", "network card 2")
+        .contains("without the old TPM's keys", "Secure Boot gets the node's standard keys");
+  }
+
+  @Test
+  void secureBootCountsOnlyWithUefiAndLeavesIde() {
+    var controller = item("Item", "ResourceType=5", "InstanceID=3");
+    var disk = item("Item", "ResourceType=17", "Parent=3", "HostResource=ovf:/disk/a");
+    var secure = "<vmw:ExtraConfig vmw:key='uefi.secureBoot.enabled' vmw:value='TRUE'/>";
+    var firmware = "<vmw:Config vmw:key='firmware' vmw:value='efi'/>";
+    assertThat(hardware(machine("", controller, disk, secure))).isEqualTo("ide");
+    assertThat(hardware(machine("", controller, disk, secure, firmware)))
+        .isEqualTo("sata uefi true");
   }
 
   @Test
@@ -119,7 +131,7 @@ class OvfDescriptorTest {
             item("Item", "ResourceType=20", "InstanceID=5", "ResourceSubType=AHCI"),
             item("StorageItem", "ResourceType=17", "Parent=5", "HostResource=/disk/a"),
             item("EthernetPortItem", "ResourceType=10", "ResourceSubType=E1000"));
-    assertThat(hardware(ovf)).isEqualTo("sata uefi 67108864 virtio");
+    assertThat(hardware(ovf)).isEqualTo("sata uefi 67108864 virtio true");
     assertThat(ovf.disks()).extracting(OvfDescriptor.Disk::path).containsExactly("a", "", "b");
     assertThat(String.join("\n", ovf.warnings())).contains("TPM", "does not attach every disk");
   }

@@ -113,6 +113,8 @@ final class SettingsText {
     var sheet = new SettingsText();
     sheet.add("Size", VmText.size(hardware));
     sheet.add("Firmware", LetterCase.upper(Vms.name(hardware.getFirmware())));
+    sheet.add("Secure Boot", hardware.getSecureBoot() ? "On" : "");
+    sheet.add("TPM", hardware.getTpm() ? "2.0" : "");
     sheet.add("Machine type", hardware.getMachineType());
     sheet.add("CPU model", hardware.getCpuModel());
     sheet.add("Network card", Vms.name(hardware.getNetworkCard()));

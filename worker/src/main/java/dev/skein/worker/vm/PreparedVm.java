@@ -109,7 +109,9 @@ final class PreparedVm {
       throw new RuntimeRejection(
           new BaseImageRecord(pins.image(), pins.files()).conflict(root().volume(), image.name()));
     }
-    return VmHardware.of(options.vm(), image.labels(), pins, node);
+    var hardware = VmHardware.of(options.vm(), image.labels(), pins, node);
+    VmFeatures.require(hardware);
+    return hardware;
   }
 
   /// The identity for this task, from what its disk remembers. Changes no file.
@@ -161,7 +163,10 @@ final class PreparedVm {
     var command = new QemuCommand(spec.id(), hardware, identity, node.getAccelerator());
     open(files, hardware);
     if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {
-      command.firmware(files.variables(root(), hardware.getMachineType()).code());
+      command.firmware(files.variables(root(), hardware).code());
+    }
+    if (hardware.getTpm()) {
+      command.tpm(files.tpm(root()));
     }
     if (seed.length > 0) {
       files.seed(seed);

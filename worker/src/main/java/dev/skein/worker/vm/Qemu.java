@@ -106,7 +106,7 @@ final class Qemu {
             "KVM does not work on this node: enable hardware virtualization, or start the daemon"
                 + " with --allow-emulation");
       }
-      return found.toBuilder().setUefi(!UefiFirmware.installed().isEmpty()).build();
+      return found.toBuilder().setUefi(!UefiFirmware.installed(false).isEmpty()).build();
     } catch (CompletionException e) {
       throw new IOException("QEMU does not work: " + e.getMessage(), e);
     }

@@ -104,6 +104,19 @@ final class QemuCommand {
   void firmware(UefiFirmware.Image code) {
     blockdev(node("firmware", code.format(), code.file(), true));
     add("-machine", "pflash0=firmware,pflash1=" + VmDisk.VARIABLES);
+    if (hardware.getSecureBoot()) {
+      // Only the firmware's code in System Management Mode may write to the keys.
+      add("-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on");
+    }
+  }
+
+  /// Adds a TPM, which takes no PCI slot.
+  ///
+  /// @param state its open file
+  void tpm(Path state) {
+    jail.addAll(List.of("-t", state.toString()));
+    add("-chardev", "socket,id=swtpm,path=" + Swtpm.SOCKET);
+    add("-tpmdev", "emulator,id=tpm,chardev=swtpm", "-device", "tpm-tis,id=tpm-device,tpmdev=tpm");
   }
 
   void drive(VmDiskFiles.Drive drive) throws RuntimeRejection {

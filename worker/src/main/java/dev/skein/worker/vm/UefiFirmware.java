@@ -14,7 +14,7 @@ import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One build of UEFI without Secure Boot on this node.
+/// One build of UEFI on this node.
 ///
 /// @param code the read-only part
 /// @param template the variables with which a new VM begins
@@ -53,9 +53,11 @@ record UefiFirmware(Image code, Image template, List<String> machines) {
   private record Target(String architecture, List<String> machines) {}
 
   /// Returns the node's builds, the preferred one first.
-  static List<UefiFirmware> installed() throws IOException {
-    var all = described(Path.of("/usr/share/qemu/firmware"), Path.of("/etc/qemu/firmware"));
-    if (DEBIAN.isUsable()) {
+  ///
+  /// @param secure whether to return the builds that enforce Secure Boot, or the others
+  static List<UefiFirmware> installed(boolean secure) throws IOException {
+    var all = described(secure, Path.of("/usr/share/qemu/firmware"), Path.of("/etc/qemu/firmware"));
+    if (!secure && DEBIAN.isUsable()) {
       all.addFirst(DEBIAN);
     }
     return all;
@@ -63,7 +65,7 @@ record UefiFirmware(Image code, Image template, List<String> machines) {
 
   /// Reads descriptors in the order of their names. A later directory's file hides an earlier
   /// one's.
-  static List<UefiFirmware> described(Path... directories) throws IOException {
+  static List<UefiFirmware> described(boolean secure, Path... directories) throws IOException {
     var files = new TreeMap<String, Path>();
     for (var directory : directories) {
       FileTree.list(directory).forEach(file -> files.put(file.getFileName().toString(), file));
@@ -72,7 +74,7 @@ record UefiFirmware(Image code, Image template, List<String> machines) {
     for (var file : files.values()) {
       try {
         var descriptor = new Gson().fromJson(Files.readString(file), Descriptor.class);
-        if (file.toString().endsWith(".json") && isPlainUefi(descriptor)) {
+        if (file.toString().endsWith(".json") && isUefi(descriptor, secure)) {
           descriptor.targets.stream()
               .filter(target -> target.architecture.equals("x86_64"))
               .map(target -> of(descriptor.mapping, target))
@@ -87,10 +89,11 @@ record UefiFirmware(Image code, Image template, List<String> machines) {
     return all;
   }
 
-  private static boolean isPlainUefi(Descriptor descriptor) {
+  /// A build with Secure Boot but without keys would start any loader.
+  private static boolean isUefi(Descriptor descriptor, boolean secure) {
     return descriptor.interfaces.contains("uefi")
-        && !descriptor.features.contains("requires-smm")
-        && !descriptor.features.contains("enrolled-keys");
+        && descriptor.features.contains("requires-smm") == secure
+        && descriptor.features.contains("enrolled-keys") == secure;
   }
 
   private static UefiFirmware of(Mapping mapping, Target target) {

@@ -8,6 +8,7 @@ import dev.skein.host.file.UntrustedFile;
 import dev.skein.model.DurableFile;
 import dev.skein.model.UserText;
 import dev.skein.model.Vms;
+import dev.skein.proto.v1.VmSpec;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.volume.store.BaseImageRecord;
 import java.io.IOException;
@@ -155,14 +156,35 @@ final class VmDiskFiles implements AutoCloseable {
     add(new VmDisk(node, place.volume, DATA, bytes, false, readOnly), serial, file);
   }
 
-  /// Adds UEFI's variables, which begin as a copy of the template, and returns their firmware.
-  UefiFirmware variables(Place place, String machineType) throws IOException, RuntimeRejection {
-    var name = "uefi-variables.raw";
-    var builds = UefiFirmware.installed();
+  /// Adds UEFI's variables, and returns their firmware. A VM has one set with Secure Boot and one
+  /// without. Each begins as a copy of the template, with the boot entries of the other.
+  UefiFirmware variables(Place place, VmSpec hardware) throws IOException, RuntimeRejection {
+    var secure = hardware.getSecureBoot();
+    var name = UefiVariables.file(secure);
+    var machineType = hardware.getMachineType();
+    var builds = UefiFirmware.installed(secure);
     var first = UefiFirmware.choose(builds, machineType, size(VmDisk.VARIABLES, 0));
-    var file = open(place, name, made -> first.writeVariables(shared(made)));
+    Content initial =
+        made -> {
+          first.writeVariables(shared(made));
+          var other =
+              UntrustedFile.read(
+                  place.directory, UefiVariables.file(!secure), UefiVariables.BYTES_MAX);
+          Files.write(made, UefiVariables.withBootEntries(Files.readAllBytes(made), other));
+        };
+    var file = open(place, name, initial);
     add(new VmDisk(VmDisk.VARIABLES, place.volume, name, Files.size(file), false, false), "", file);
     return UefiFirmware.choose(builds, machineType, Files.size(file));
+  }
+
+  /// Opens the TPM's state. It begins empty, and swtpm fills it.
+  Path tpm(Place place) throws IOException, RuntimeRejection {
+    var file = open(place, Swtpm.FILE, _ -> {});
+    if (!Swtpm.isState(file)) {
+      throw new RuntimeRejection(
+          place.describe(Swtpm.FILE) + " is damaged: restore it, or delete it for an empty TPM");
+    }
+    return file;
   }
 
   /// Adds cloud-init's disk, as a file in memory that has no name.

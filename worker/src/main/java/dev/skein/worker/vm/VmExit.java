@@ -38,9 +38,12 @@ final class VmExit {
     }
     // QEMU exits with 0 after a signal, as it does after a power-off.
     var signalled = lastWords.contains("terminating on signal");
-    if (signalled || (qemu.signal() != null && !verdict.isEmpty())) {
+    // `jail.sh` ends QEMU when swtpm has ended, and QEMU then misses swtpm.
+    var lostTpm = lastWords.contains("Could not cleanly shutdown the TPM");
+    if (signalled || lostTpm || (qemu.signal() != null && !verdict.isEmpty())) {
+      var cause = lostTpm ? "swtpm, the guest's TPM, has ended" : "QEMU was ended by a signal";
       return TaskExit.of(TaskExit.LOST_CODE, false, qemu.at())
-          .withMessage("task: " + (verdict.isEmpty() ? "QEMU was ended by a signal" : verdict));
+          .withMessage("task: " + (verdict.isEmpty() ? cause : verdict));
     }
     if (qemu.success()) {
       return qemu;

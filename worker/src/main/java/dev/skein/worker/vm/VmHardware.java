@@ -54,6 +54,10 @@ final class VmHardware {
     if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI && !node.getUefi()) {
       throw new RuntimeRejection("this node has no UEFI firmware: install the package ovmf");
     }
+    var conflict = Vms.secureBootConflict(hardware.build());
+    if (!conflict.isEmpty()) {
+      throw new RuntimeRejection(conflict);
+    }
     return hardware.build();
   }
 

@@ -1,7 +1,6 @@
 package dev.skein.worker.vm;
 
 import com.google.protobuf.ByteString;
-import dev.skein.host.cgroup.CgroupFeature;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.file.FileTree;
@@ -156,11 +155,7 @@ public final class VmRuntime implements TaskRuntime {
   public RuntimeDescription describe() {
     try {
       var support = support(false);
-      var features =
-          support.getUefi()
-              ? List.<CgroupFeature>of()
-              : List.of(new CgroupFeature("UEFI", false, "install the package ovmf"));
-      return new RuntimeDescription("", features, support);
+      return new RuntimeDescription("", VmFeatures.of(support), support);
     } catch (IOException e) {
       return new RuntimeDescription(String.valueOf(e.getMessage()), List.of());
     }

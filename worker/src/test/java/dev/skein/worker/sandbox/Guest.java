@@ -12,6 +12,8 @@ public enum Guest {
   /// Busybox on Debian's kernel, for 128 MiB (256 with UEFI). `tools/guest/root/init` says what it
   /// offers.
   SMALL("build"),
+  /// Debian's signed shim, GRUB and kernel. It prints `guest: SecureBoot=N` and powers off.
+  SIGNED("build-signed"),
   /// Debian 12 with cloud-init, the guest agent and sshd. Its first build takes minutes.
   DEBIAN("build-debian");
 

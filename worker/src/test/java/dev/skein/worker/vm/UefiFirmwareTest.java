@@ -36,11 +36,22 @@ class UefiFirmwareTest {
 
   @Test
   void debiansDescriptorsNameTheFirmwareThatItsMachinesHaveAlwaysHad() throws Exception {
-    var described = UefiFirmware.choose(UefiFirmware.described(DEBIAN), "pc-i440fx-7.2", 0);
+    var described = UefiFirmware.choose(UefiFirmware.described(false, DEBIAN), "pc-i440fx-7.2", 0);
 
     assertThat(described.code().filename()).isEqualTo("/usr/share/OVMF/OVMF_CODE_4M.fd");
     assertThat(described.template().file()).isEqualTo(VARIABLES);
-    assertThat(UefiFirmware.installed().getFirst().code()).isEqualTo(described.code());
+    assertThat(UefiFirmware.installed(false).getFirst().code()).isEqualTo(described.code());
+  }
+
+  @Test
+  void secureBootGetsOnlyTheBuildWithKeysAndOnlyOnQ35() throws Exception {
+    var builds = UefiFirmware.described(true, DEBIAN);
+
+    assertThat(builds)
+        .extracting(build -> build.template().filename())
+        .containsExactly("/usr/share/OVMF/OVMF_VARS_4M.ms.fd");
+    assertThatThrownBy(() -> UefiFirmware.choose(builds, "pc-i440fx-7.2", 0))
+        .hasMessageContaining("no UEFI firmware for the machine type");
   }
 
   @Test
@@ -52,7 +63,8 @@ class UefiFirmwareTest {
     describe("13-foreign.json", VARIABLES, "vmdk");
     describe("14-old.json.bak", VARIABLES, "raw");
 
-    assertThat(UefiFirmware.described(DEBIAN, directory, directory.resolve("none"))).isEmpty();
+    assertThat(UefiFirmware.described(false, DEBIAN, directory, directory.resolve("none")))
+        .isEmpty();
   }
 
   @Test
@@ -62,7 +74,7 @@ class UefiFirmwareTest {
     var small = Files.write(directory.resolve("small.fd"), new byte[128 << 10]);
     describe("50-large.json", large, "qcow2");
     describe("51-small.json", small, "raw");
-    var builds = UefiFirmware.described(directory);
+    var builds = UefiFirmware.described(false, directory);
     var type = "pc-q35-rhel9.6.0";
 
     var first = UefiFirmware.choose(builds, type, 0);

@@ -47,6 +47,8 @@ class VmHardwareTest {
         "cpu_model: \"486-v1,+vmx\" | run the CPU model",
         "machine_type: \"pc-q35-9.0\" | run the machine type",
         "machine_type: \"pc-q35-7.2\" disk_bus: DISK_BUS_IDE | has no IDE controller",
+        "secure_boot: true | install the package ovmf",
+        "firmware: FIRMWARE_BIOS secure_boot: true | Secure Boot needs UEFI",
         "firmware: FIRMWARE_UEFI | install the package ovmf"
       })
   void whatTheNodeLacksIsNamed(String spec, String reason) {

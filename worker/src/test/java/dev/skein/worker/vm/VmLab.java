@@ -18,7 +18,9 @@ import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -50,11 +52,37 @@ public final class VmLab {
   static final String READ_FAR =
       "666a006668000020006a006800806a016a1089e6b442b280cd13b0301400baf803eeb00aee" + POWER_OFF;
 
+  /// Raises a counter in the TPM's non-volatile memory and prints it as a letter, from `a`. It does
+  /// so again for each byte on the serial port. The BIOS passes its commands on (`int 1Ah`):
+  /// `TPM2_NV_DefineSpace`, `TPM2_NV_Increment` and `TPM2_NV_Read`.
+  public static final String COUNT_IN_TPM =
+      "bf667ce82600bf9b7ce82000bfc27ce81a00a01b800460baf803eeb00aeefbf4b2fdec"
+          + "a80174f7b2f8ecebdab802bb66bb544350416631c96631d2be0080cd1ac3"
+          + tpmCommand("012a", "", "0000000e01500000000b0202001200000008")
+          + tpmCommand("0134", "01500000", "")
+          + tpmCommand("014e", "01500000", "00080000");
+
   public final ContainerLab containers = new ContainerLab();
   private VmRuntime runtime = open();
   private int images;
 
   public VmLab() throws Exception {}
+
+  /// The BIOS's input block with a command of the TPM's owner, whose password is empty.
+  private static String tpmCommand(String code, String index, String parameters) {
+    var body = "0000" + code + "40000001" + index + "00000009400000090000000000" + parameters;
+    var bytes = 6 + body.length() / 2;
+    return "%02x000000000100008002%08x%s".formatted(8 + bytes, bytes, body);
+  }
+
+  /// Sends a byte to the guest's serial port, and waits for a line.
+  public void prompt(String id, String line) throws Exception {
+    var address = UnixDomainSocketAddress.of(runtime.vm(id).socket(RunningVm.SERIAL));
+    try (var serial = SocketChannel.open(address)) {
+      serial.write(ByteBuffer.allocate(1));
+      awaitLine(id, line);
+    }
+  }
 
   private VmRuntime open() throws IOException {
     var opened =

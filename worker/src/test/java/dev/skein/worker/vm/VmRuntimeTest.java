@@ -8,6 +8,7 @@ import static dev.skein.worker.vm.VmLab.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
 import dev.skein.model.Discs;
 import dev.skein.proto.v1.AssignedTask;
@@ -337,6 +338,61 @@ class VmRuntimeTest {
     assertThat(lab.runtime().has("arrives")).isTrue();
     assertThat(lab.runtime().stop("arrives", null, Duration.ofHours(1)).get().message())
         .contains("while it migrated");
+  }
+
+  @Test
+  void aTpmKeepsItsStateWithTheDiskAndItsEndIsTheTasks() throws Exception {
+    var image = lab.image(VmLab.COUNT_IN_TPM);
+    var spec = task("tpm", image, "tpm: true", volume("sealed", "/", 0));
+    var pid = lab.run(spec).pid();
+    lab.awaitLine("tpm", "a");
+    var adopted = lab.restart().get("tpm");
+    lab.prompt("tpm", "b");
+
+    var swtpm =
+        ProcessHandle.of(pid).orElseThrow().descendants().toList().stream()
+            .filter(each -> each.info().command().orElse("").endsWith("/swtpm"))
+            .findAny()
+            .orElseThrow();
+    var proc = Path.of("/proc/" + swtpm.pid());
+    assertThat(Files.readString(proc.resolve("status")))
+        .contains("Uid:\t" + lab.runtime().vm("tpm").uid(), "CapBnd:\t0000000000000000")
+        .contains("NoNewPrivs:\t1", "Seccomp:\t2");
+    assertThat(Files.readString(proc.resolve("cgroup")))
+        .isEqualTo(Files.readString(Path.of("/proc/" + pid, "cgroup")));
+    assertThat(proc.resolve("root/etc/passwd")).doesNotExist();
+    for (var descriptor : FileTree.list(proc.resolve("fd"))) {
+      assertThat(Files.readSymbolicLink(descriptor).toString()).doesNotContain("disk");
+    }
+    swtpm.destroyForcibly();
+    assertThat(exitOf(adopted).success()).isFalse();
+    assertThat(exitOf(adopted).message()).contains("swtpm, the guest's TPM, has ended");
+    lab.runtime().remove("tpm");
+
+    lab.run(task("tpm", image, "tpm: false", volume("sealed", "/", 0)));
+    lab.awaitLine("tpm", "2");
+    lab.runtime().remove("tpm");
+    var again = lab.run(spec);
+    lab.awaitLine("tpm", "c");
+    var helpers = ProcessHandle.of(again.pid()).orElseThrow().descendants().toList();
+    assertThat(lab.runtime().stop("tpm", null, Duration.ZERO).get().message())
+        .contains("did not power off");
+    assertThat(helpers).isNotEmpty().allMatch(each -> each.info().command().isEmpty());
+    lab.runtime().remove("tpm");
+
+    var state = data("sealed").resolve(Swtpm.FILE);
+    Files.writeString(state, "damaged".repeat(100));
+    assertThatThrownBy(() -> lab.run(spec)).hasMessageContaining("tpm-state of volume sealed");
+    assertThat(state).hasContent("damaged".repeat(100));
+    lab.runtime().remove("tpm");
+  }
+
+  @Test
+  void aTpmDoesNotChangeHowAGuestsEndIsReported() throws Exception {
+    assertThat(boots(task("tpm-off", ends, "tpm: true", ""))).containsExactly("1");
+    var exit = exitOf(lab.run(task("tpm-panic", lab.image(VmLab.PANIC), "tpm: true", "")));
+    assertThat(exit.message()).contains("the guest has panicked");
+    lab.runtime().remove("tpm-panic");
   }
 
   @Test

@@ -48,6 +48,12 @@ class VmFlagsTest {
   }
 
   @Test
+  void aSwitchOverridesTheImageEitherWay() {
+    create("--vm", "--tpm=false", "--secure-boot", "legacy");
+    assertThat(skein.body("POST")).contains("\"TPM\":false", "\"SecureBoot\":true");
+  }
+
+  @Test
   void aPrivateKeyIsRefusedWithoutBeingPrinted() throws IOException {
     var text = "-----BEGIN OPENSSH PRIVATE KEY-----\nhush\n";
     for (var value : new String[] {file("id", text), text}) {

@@ -18,6 +18,7 @@ import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.Lans;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.SystemInfo;
 import dev.skein.proto.v1.VersionInfo;
@@ -34,7 +35,11 @@ public record SystemEndpoints(
     NodeInventory inventory,
     HostInfo host,
     InstantSource clock) {
-  /// The reported drivers. Portainer's forms offer only these.
+  /// The reported drivers. Portainer's forms offer only these. Most nodes never need these
+  /// capabilities, so their lack is no warning.
+  private static final List<String> SELDOM_NEEDED =
+      List.of(RuntimeKind.VM.id(), Vms.capability(Vms.TPM), Vms.capability(Vms.SECURE_BOOT));
+
   private static final SystemInfo.Plugins DRIVERS =
       SystemInfo.Plugins.newBuilder()
           .addVolume("local")
@@ -118,8 +123,7 @@ public record SystemEndpoints(
         .forEach((name, value) -> info.addLabels(name + "=" + value));
     for (var capability : description.getCapabilitiesList()) {
       if (!capability.getAvailable()) {
-        // Most nodes never need QEMU.
-        if (!capability.getName().equals(RuntimeKind.VM.id())) {
+        if (!SELDOM_NEEDED.contains(capability.getName())) {
           info.addWarnings("WARNING: no " + capability.getName() + ": " + capability.getReason());
         }
       } else if (RuntimeKind.named(capability.getName()).isPresent()) {

@@ -192,6 +192,10 @@ public record NodeRequirements(
     if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI && !support.getUefi()) {
       return "it has no UEFI firmware: install the package ovmf there";
     }
+    var lack = Vms.securityLack(hardware, node.getDescription());
+    if (!lack.isEmpty()) {
+      return lack;
+    }
     var type = hardware.getMachineType();
     if (!type.isEmpty() && !support.getMachineTypesList().contains(type)) {
       return "its QEMU lacks the machine type %s: \"skein node inspect\" lists its types"

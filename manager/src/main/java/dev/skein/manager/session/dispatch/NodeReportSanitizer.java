@@ -342,6 +342,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     }
     var older = status.toBuilder().clearRouteProbes();
     if (older.hasVm()) {
+      older.getVmBuilder().getHardwareBuilder().clearTpm().clearSecureBoot();
       older.getVmBuilder().clearUuid().clearCards();
     }
     if (level >= Feature.FEATURE_MACHINES_VALUE) {

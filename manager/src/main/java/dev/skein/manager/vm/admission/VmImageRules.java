@@ -55,6 +55,12 @@ public final class VmImageRules {
       warnings.add("cloud-init ignores the user data: begin it with #cloud-config or #!");
     }
     checkKept(state, before, spec);
+    // An older leader would ignore the image's labels, and start the guest without these.
+    var hardware = Vms.hardware(task);
+    if ((hardware.getTpm() || hardware.getSecureBoot())
+        && FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+      throw precondition("not all managers know a TPM and Secure Boot yet: update skein on them");
+    }
     DiscRules.checkLevel(state, task);
     if (image(before).equals(image(spec))) {
       return;

@@ -78,6 +78,10 @@ public final class VmRules {
     checkReachable(spec);
     check(task.getVm());
     checkDisks(spec);
+    var conflict = Vms.secureBootConflict(Vms.hardware(task));
+    if (!conflict.isEmpty()) {
+      throw invalid("%s", conflict);
+    }
     DiscRules.check(task);
     var limit = task.getResources().getLimits().getMemoryBytes();
     var memory = Vms.hardware(task).getMemoryBytes();

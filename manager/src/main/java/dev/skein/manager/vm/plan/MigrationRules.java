@@ -149,6 +149,10 @@ public final class MigrationRules {
     if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI && !has.getUefi()) {
       return "it lacks the firmware for UEFI: install the package ovmf";
     }
+    var securityLack = Vms.securityLack(hardware, node.getDescription());
+    if (!securityLack.isEmpty()) {
+      return securityLack;
+    }
     var violated = revisions(state, task).requirementsOf(task).violated(node);
     return violated.isEmpty() ? null : "the constraint '%s' does not hold".formatted(violated);
   }

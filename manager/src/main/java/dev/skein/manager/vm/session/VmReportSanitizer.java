@@ -60,22 +60,32 @@ public final class VmReportSanitizer {
   }
 
   public static VmStatus status(ReportSanitizer intake, VmStatus told) {
-    var hardware = told.getHardware();
     return VmStatus.newBuilder()
         .setAccelerator(known(told.getAccelerator()))
         .setUuid(intake.line("UUID", told.getUuid(), NAME_CHARS))
         .addAllCards(
             told.getCardsList().stream().limit(CARDS).map(card -> card(intake, card)).toList())
-        .setHardware(
-            VmSpec.newBuilder()
-                .setCpus((int) intake.amount("CPUs", hardware.getCpus()))
-                .setMemoryBytes(intake.amount("memory", hardware.getMemoryBytes()))
-                .setFirmware(known(hardware.getFirmware()))
-                .setDiskBus(known(hardware.getDiskBus()))
-                .setNetworkCard(known(hardware.getNetworkCard()))
-                .setMachineType(name(intake, hardware.getMachineType()))
-                .setCpuModel(name(intake, hardware.getCpuModel())))
+        .setHardware(hardware(intake, told.getHardware()))
         .build();
+  }
+
+  private static VmSpec hardware(ReportSanitizer intake, VmSpec told) {
+    var taken =
+        VmSpec.newBuilder()
+            .setCpus((int) intake.amount("CPUs", told.getCpus()))
+            .setMemoryBytes(intake.amount("memory", told.getMemoryBytes()))
+            .setFirmware(known(told.getFirmware()))
+            .setDiskBus(known(told.getDiskBus()))
+            .setNetworkCard(known(told.getNetworkCard()))
+            .setMachineType(name(intake, told.getMachineType()))
+            .setCpuModel(name(intake, told.getCpuModel()));
+    if (told.getTpm()) {
+      taken.setTpm(true);
+    }
+    if (told.getSecureBoot()) {
+      taken.setSecureBoot(true);
+    }
+    return taken.build();
   }
 
   private static VmCard card(ReportSanitizer intake, VmCard told) {

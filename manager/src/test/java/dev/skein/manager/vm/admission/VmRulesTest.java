@@ -146,6 +146,9 @@ class VmRulesTest {
           "" | networks {target: 'host'}           | network host
           "" | vm {cpus: 256}                      | 1 to 255
           "" | vm {firmware: FIRMWARE_UEFI disk_bus: DISK_BUS_SAS} | use sata or virtio
+          "" | vm {secure_boot: true firmware: FIRMWARE_BIOS} | Secure Boot needs UEFI
+          "" | vm {secure_boot: true disk_bus: DISK_BUS_IDE} | give --disk-bus sata
+          "" | vm {secure_boot: true machine_type: 'pc-i440fx-7.2'} | not work on pc-i440fx-7.2
           "" | vm {memory_bytes: 4096}             | write a unit
           "" | vm {machine_type: 'q35,accel=kvm'}  | without options
           "" | vm {cpu_model: 'host'}              | differs from node to node
@@ -231,6 +234,42 @@ class VmRulesTest {
     update(sent, true);
     assertThat(template()).isEqualTo(before);
     assertThat(Defaults.stopGracePeriod(template())).hasMinutes(2);
+  }
+
+  private void offer(String node, String feature) {
+    world.node(
+        node,
+        edited -> {
+          var capability = edited.getDescriptionBuilder().addCapabilitiesBuilder();
+          capability.setName(Vms.capability(feature)).setAvailable(true);
+          return edited;
+        });
+  }
+
+  private String refusals() {
+    return new PlacementReasons(world.settle().state()).refusals(world.slot("erp", 1)).toString();
+  }
+
+  @Test
+  void aMachineWaitsUntilANodeOffersItsTpmAndSecureBoot() throws Exception {
+    store(1, "tpm", "true");
+    host("n", 8L << 30, VmSupport.newBuilder().setUefi(true));
+    create(machine("legacy:1", "", "vm {secure_boot: true}"));
+    assertThat(refusals()).contains("install the package swtpm");
+    offer("n", Vms.TPM);
+    assertThat(refusals()).contains("no firmware with Secure Boot");
+    offer("n", Vms.SECURE_BOOT);
+    assertThat(world.work().running("erp")).hasSize(1);
+  }
+
+  @Test
+  void aFlagTurnsOffTheTpmThatAnImageAsksFor() throws Exception {
+    store(1, "tpm", "true");
+    store(2, "tpm", "yes");
+    create(machine("legacy:1", "", "vm {tpm: false}"));
+    assertThat(Vms.hardware(template()).getTpm()).isFalse();
+    assertThatThrownBy(() -> update(withImage("legacy:2"), false))
+        .hasMessageContaining("label dev.skein.vm.tpm must be true or false");
   }
 
   @Test

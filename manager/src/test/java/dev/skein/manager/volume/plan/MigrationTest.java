@@ -196,6 +196,16 @@ class MigrationTest {
   }
 
   @Test
+  void aMachineWithATpmMigratesOnlyToANodeWithSwtpm() {
+    var task = lab.start(machine("erp"));
+    var status = task.getStatus().toBuilder();
+    status.getVmBuilder().getHardwareBuilder().setTpm(true);
+    world.change(ChangeSets.status(task, status.build()));
+    lab.join("a", _ -> {});
+    assertRefused(task, "a", "install the package swtpm");
+  }
+
+  @Test
   void whatTiesAMachineToItsNodeIsNamed() {
     var devices = machine("devices");
     devices.getTaskTemplateBuilder().getVmBuilder().addPciDevices("0000:01:00.0");

@@ -13,6 +13,7 @@ import dev.skein.worker.agent.effect.IncomingVmTask;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.vm.RunningVm;
+import dev.skein.worker.vm.Swtpm;
 import dev.skein.worker.vm.VmDisk;
 import dev.skein.worker.vm.VmIdentities;
 import dev.skein.worker.vm.VmIdentityFile;
@@ -211,6 +212,7 @@ final class MigrationTarget implements AutoCloseable {
       }
     }
     vm.qmp().execute("nbd-server-stop");
+    Swtpm.sync(vm);
     return ports;
   }
 

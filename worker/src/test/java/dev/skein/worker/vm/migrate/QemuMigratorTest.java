@@ -13,6 +13,8 @@ import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.agent.Lab;
 import dev.skein.worker.agent.session.LeaderCalls;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.PeerTls;
 import dev.skein.worker.transfer.SelfSignedTls;
@@ -50,6 +52,7 @@ class QemuMigratorTest {
   private SSLContext tls;
   private Node source;
   private Node target;
+  private TaskSpec spec;
   private VolumeOrder.Builder order;
 
   private final class Node {
@@ -125,14 +128,14 @@ class QemuMigratorTest {
         volume("root", "/", 0)
             + volume("extra", "/dev/extra", 64 * MIB)
             + volume("fixed", "/dev/fixed", 64 * MIB).replace("target:", "read_only: true target:");
-    var image = source.lab.image(VmLab.HALT);
+    var image = source.lab.image(VmLab.COUNT_IN_TPM);
     // The further disks are added later, so their slots don't follow from the spec.
     source.lab.run(VmLab.task("first", image, "", volume("root", "/", 0)));
     source.lab.awaitLine("first", "1");
     source.lab.runtime().remove("first");
-    var spec = VmLab.task(ID, image, "", mounts);
+    spec = VmLab.task(ID, image, "tpm: true", mounts);
     source.lab.run(spec);
-    source.lab.awaitLine(ID, "2");
+    source.lab.awaitLine(ID, "a");
     var options = Objects.requireNonNull(spec.container());
     order = VolumeOrder.newBuilder().setSourceAddr("127.0.0.1").setSourceName("w1");
     order.getTaskSpecBuilder().setRuntime("vm").setContainerSpec(options.spec());
@@ -241,9 +244,12 @@ class QemuMigratorTest {
     assertThat(source.vm().state()).isEqualTo("postmigrate");
     assertThat(source.vm().resume()).isFalse();
     fail();
+    source.lab.prompt(ID, "b");
 
     try (var _ = serve("switched")) {
       mirror();
+      // The volume's files have been copied, so this write can arrive only with the memory.
+      source.lab.prompt(ID, "c");
       handOver();
     }
     target.restart();
@@ -264,10 +270,10 @@ class QemuMigratorTest {
           .isEqualTo(-1);
     }
 
-    // The guest counts its boots on the kept disk.
-    var spec = target.vm().spec();
+    // The guest counts its boots on the kept disk, and counts on in the TPM after a power cut.
     target.lab.runtime().remove(ID);
     target.lab.run(spec);
-    target.lab.awaitLine(ID, "3");
+    ContainerLab.await(() -> target.lab.lines(ID).size() == 2);
+    assertThat(target.lab.lines(ID)).containsExactly("3", "d");
   }
 }

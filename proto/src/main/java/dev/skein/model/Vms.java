@@ -1,5 +1,6 @@
 package dev.skein.model;
 
+import java.time.Duration;
 import com.google.protobuf.ProtocolMessageEnum;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
@@ -51,6 +52,12 @@ public final class Vms {
 
   /// How long a node keeps the disk of a task that has ended without a kept disk.
   public static final int DISCARDED_DAYS = 7;
+
+  /// How long a guest may run before it must use its network cards.
+  public static final Duration BOOT_MAX = Duration.ofMinutes(5);
+
+  /// The most addresses that a node reports for a card.
+  public static final int SEEN_ADDRESSES_MAX = 4;
 
   public static final int CPUS_MAX = 255;
   public static final long MEMORY_MIN = 32L << 20;

@@ -1,5 +1,6 @@
 package dev.skein.worker;
 
+import dev.skein.worker.vm.watch.GuestWatcher;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.oci.NodeImages;
@@ -331,6 +332,8 @@ public final class WorkerNode implements AutoCloseable {
       engine.attach(made);
       volumes.attach(made, this::describeAnew);
       made.hooks().onMessage(this::received);
+      var guests = new GuestWatcher(runtimes.machines(), networks, config.clock(), made::guestSeen);
+      made.hooks().onGuest(guests::watch);
       made.hooks().confirmRoutingAfter(() -> driver.settled().thenCompose(_ -> routing.served()));
       made.hooks().keepLogsIn(logs, this::configureLogs);
       made.start();

@@ -77,7 +77,7 @@ public final class ServiceProgress {
       advised = advised || advise(context, client, answer);
       switch (answer.getState()) {
         case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE -> {
-          if (answer.getRouteUnanswered()) {
+          if (answer.getRouteUnanswered() || answer.getGuestSilent()) {
             context.warn(answer.getMessage());
           }
           return ExitCode.SUCCESS;

@@ -138,7 +138,7 @@ public record ImageImporter(
     }
     var advice =
         List.of(
-            "Run it with: skein service create --name %1$s --system --keep-disk %1$s %2$s"
+            "Run it with: skein service create --name %1$s --system --keep-disk %1$s --restart-condition on-failure %2$s"
                 .formatted(service(), name.familiar()));
     return new Result(
         settings.of(List.of(hashed(layer::open, layer.size())), Map.of()),
@@ -323,7 +323,7 @@ public record ImageImporter(
                     HumanUnits.count(disks.size(), "disk")),
             "Give these flags of \"service create\" to change that. Without --keep-disk, each start"
                 + " begins with the imported disks.",
-            "Run it with: skein service create --name %1$s --vm --keep-disk %1$s %2$s"
+            "Run it with: skein service create --name %1$s --vm --keep-disk %1$s --restart-condition on-failure %2$s"
                 .formatted(service(), name.familiar())));
   }
 

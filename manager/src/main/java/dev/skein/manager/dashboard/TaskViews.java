@@ -1,5 +1,6 @@
 package dev.skein.manager.dashboard;
 
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
@@ -98,7 +99,7 @@ record TaskViews(ViewContext context) {
   }
 
   private String message(ServiceCondition standing, Task task) {
-    var status = task.getStatus();
+    var status = GuestSilence.shown(context.state, task).getStatus();
     if (TaskStates.isTerminal(status.getState())) {
       return status.getErr();
     }

@@ -1,5 +1,6 @@
 package dev.skein.manager.dashboard;
 
+import dev.skein.manager.vm.state.GuestSilence;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.node.NodeNames;
@@ -89,14 +90,15 @@ final class ViewContext {
   }
 
   /// Returns the condition of the service's tasks, or of its problems if that is worse. A service
-  /// whose route does not answer yet is still changing.
+  /// whose route does not answer yet, or whose guest boots, is still changing.
   Condition condition(Service service) {
     var ofTasks = standing(service).condition;
-    var awaitsRoute =
+    var isAwaited =
         ofTasks == Condition.CONDITION_HEALTHY
-            && service.getSpec().getRoutesCount() > 0
-            && !RouteReplicas.of(state, service, now).starting().isEmpty();
-    var own = awaitsRoute ? Condition.CONDITION_CHANGING : ofTasks;
+            && (!GuestSilence.booting(state, service).isEmpty()
+                || (service.getSpec().getRoutesCount() > 0
+                    && !RouteReplicas.of(state, service, now).starting().isEmpty()));
+    var own = isAwaited ? Condition.CONDITION_CHANGING : ofTasks;
     return impairment(service)
         .map(Problem::getCondition)
         .filter(other -> ConditionCounts.rank(other) < ConditionCounts.rank(own))

@@ -1,5 +1,6 @@
 package dev.skein.manager.problem;
 
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_GUEST_SILENT;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_JOB_FAILED;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPLICAS_FAILING;
@@ -75,13 +76,14 @@ final class ProblemCauses {
     return switch (problem.getType()) {
       case PROBLEM_TYPE_NODE_DOWN -> null;
       case PROBLEM_TYPE_UPDATE_FAILED, PROBLEM_TYPE_ROUTE_UNANSWERED, PROBLEM_TYPE_PORT_REFUSES ->
-          ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING);
+          ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING, PROBLEM_TYPE_GUEST_SILENT);
       case PROBLEM_TYPE_ROUTE_ERRORS ->
-          ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING, PROBLEM_TYPE_ROUTE_UNANSWERED);
+          ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING, PROBLEM_TYPE_GUEST_SILENT, PROBLEM_TYPE_ROUTE_UNANSWERED);
       case PROBLEM_TYPE_DEPLOYMENT_FAILED ->
           ofService(
               problem,
               PROBLEM_TYPE_REPLICAS_FAILING,
+              PROBLEM_TYPE_GUEST_SILENT,
               PROBLEM_TYPE_JOB_FAILED,
               PROBLEM_TYPE_ROUTE_UNANSWERED,
               PROBLEM_TYPE_UPDATE_FAILED);

@@ -1,5 +1,6 @@
 package dev.skein.manager.problem;
 
+import dev.skein.manager.vm.query.GuestProblems;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
@@ -51,6 +52,7 @@ public final class ProblemFinder {
           UpgradeProblems::of,
           UpgradeProblems::ofReboot,
           ServiceProblems::of,
+          GuestProblems::of,
           PortProblems::of,
           RouteProblems::of,
           DuplicateMacs::of,

@@ -1,5 +1,6 @@
 package dev.skein.manager.query;
 
+import dev.skein.manager.vm.state.GuestSilence;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.plan.schedule.WaitReasons;
@@ -131,7 +132,7 @@ public final class ObjectView {
   /// Adds why the task waits, and shows the desired state as Docker does: `COMPLETE` for a job's
   /// task that should run.
   public Task task(Task task) {
-    var explained = waitReasons.explained(task);
+    var explained = GuestSilence.shown(state, waitReasons.explained(task));
     var shown = desired(task);
     return shown == task.getDesiredState()
         ? explained

@@ -94,9 +94,10 @@ final class DependencyHealth {
         : convergence.getMessage();
   }
 
-  /// Whether its tasks are stable, and only a route is still awaited.
-  boolean awaitsRoute() {
-    return convergence.getRouteUnanswered() && stableIn().isPositive();
+  /// Whether its tasks are stable, and only a route or a guest is still awaited.
+  boolean awaitsAnswer() {
+    return (convergence.getRouteUnanswered() || convergence.getGuestSilent())
+        && stableIn().isPositive();
   }
 
   /// What is left of the monitoring period, or of the wait for a route.

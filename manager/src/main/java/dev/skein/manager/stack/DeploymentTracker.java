@@ -85,7 +85,7 @@ final class DeploymentTracker {
       status
           .setState(STACK_SERVICE_STATE_FAILED)
           .setMessage(service.getUpdateStatus().getMessage());
-    } else if (health.awaitsRoute() && isOverdue()) {
+    } else if (health.awaitsAnswer() && isOverdue()) {
       // The timeout ends the wait for a route, and does not fail the deployment for it.
       status.setState(STACK_SERVICE_STATE_DONE);
     }

@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.model.Vms;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
@@ -144,7 +145,7 @@ final class StopStartSteps {
     if (!service.getStopped()) {
       var health = new DependencyHealth(state, service, now);
       return health.state() == StackServiceState.STACK_SERVICE_STATE_VERIFYING
-          ? waiting(name, health.awaitsRoute() ? "its routes" : "the end of its monitoring period")
+          ? waiting(name, health.awaitsAnswer() ? (Vms.isVm(service.getSpec().getTaskTemplate()) ? "its guests" : "its routes") : "the end of its monitoring period")
           : health.status().build();
     }
     var unmet = needs(name).filter(each -> !holds(each)).findFirst();

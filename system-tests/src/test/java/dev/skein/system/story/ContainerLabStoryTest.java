@@ -48,6 +48,10 @@ final class ContainerLabStoryTest {
 
   @Nested
   @Order(1)
+  final class SilentGuest extends SilentGuestStory {}
+
+  @Nested
+  @Order(1)
   final class SecondDay extends SecondDayStory {}
 
   @Nested

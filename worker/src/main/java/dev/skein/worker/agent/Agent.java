@@ -1,5 +1,6 @@
 package dev.skein.worker.agent;
 
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.overlay.TaskNetwork;
@@ -196,6 +197,11 @@ public final class Agent implements AutoCloseable {
   /// Puts the result of a probe of a route's port into a task's status.
   public void routeProbed(String taskId, RouteProbe result) {
     post(new AgentEvent.OfTask(taskId, new TaskEvent.RouteProbed(result)));
+  }
+
+  /// Puts what the node has seen of a guest into its task's status.
+  public void guestSeen(String taskId, GuestReport report) {
+    post(new AgentEvent.OfTask(taskId, new TaskEvent.GuestSeen(report)));
   }
 
   /// Sends the node's current usage to the managers; dropped without a session.
@@ -429,6 +435,9 @@ public final class Agent implements AutoCloseable {
     var health = task.status().getHealth().getStatus();
     if (before != null && before.status().getHealth().getStatus() != health) {
       hooks.health.accept(task.id(), health);
+    }
+    if (task.status().hasVm() && !TaskStates.isTerminal(task.state())) {
+      hooks.guest.accept(task.id(), task.status().getGuest());
     }
     runner.stopUnwantedFetch(task.id());
     if (TaskStates.isTerminal(task.state())) {

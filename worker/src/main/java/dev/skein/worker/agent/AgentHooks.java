@@ -1,5 +1,6 @@
 package dev.skein.worker.agent;
 
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.LogSettings;
@@ -20,6 +21,7 @@ public final class AgentHooks {
   BiConsumer<String, Channel> exec = (_, _) -> {};
   Consumer<Node> node = _ -> {};
   BiConsumer<String, HealthState> health = (_, _) -> {};
+  BiConsumer<String, GuestReport> guest = (_, _) -> {};
   Consumer<DispatcherMessage> message = _ -> {};
   Supplier<CompletableFuture<Void>> routingServed = () -> CompletableFuture.completedFuture(null);
   Supplier<List<StoredLog>> storedLogs = List::of;
@@ -48,6 +50,11 @@ public final class AgentHooks {
   /// Sets the listener for changes of a task's health.
   public void onHealth(BiConsumer<String, HealthState> handler) {
     health = handler;
+  }
+
+  /// Sets the listener for each change of a task whose virtual machine runs.
+  public void onGuest(BiConsumer<String, GuestReport> handler) {
+    guest = handler;
   }
 
   /// Sets the listener for each of the leader's messages.

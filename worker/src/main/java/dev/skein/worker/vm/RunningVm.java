@@ -77,6 +77,7 @@ public final class RunningVm {
   private final AtomicReference<FileSystemFreeze> fileSystems = new AtomicReference<>();
   private volatile boolean closed;
   private volatile boolean diskFull;
+  private volatile Runnable reset = () -> {};
 
   /// The reason why the daemon has ended QEMU, or "".
   private volatile String verdict = "";
@@ -166,6 +167,16 @@ public final class RunningVm {
     return !process.exit().isDone();
   }
 
+  /// Whether it runs, and this daemon has not let go of it.
+  public boolean isAttended() {
+    return !closed && runs();
+  }
+
+  /// Sets the listener for the guest's reboots, which must not block.
+  public void onReset(Runnable listener) {
+    reset = listener;
+  }
+
   /// The task, whose exit says what ended the guest.
   public RunningTask view() {
     return new RunningTask(spec(), process.pid(), process.startedAt(), exit.copy(), status);
@@ -180,7 +191,7 @@ public final class RunningVm {
   public Qmp qmp() throws IOException {
     synchronized (connecting) {
       var present = qmp;
-      if (closed || !runs()) {
+      if (!isAttended()) {
         throw new NoSuchFileException("task " + id() + " does not run");
       }
       if (present == null || !present.isOpen()) {
@@ -191,8 +202,10 @@ public final class RunningVm {
         }
         present.listen(
             event -> {
-              if (event.get("event").getAsString().equals("STOP")) {
-                attendLater();
+              switch (event.get("event").getAsString()) {
+                case "STOP" -> attendLater();
+                case "RESET" -> reset.run();
+                default -> {}
               }
             });
       }
@@ -201,9 +214,9 @@ public final class RunningVm {
   }
 
   /// Returns the guest's commands and consoles. Throws [NoSuchFileException] if it has ended.
-  GuestAccess guest(InstantSource clock) throws IOException {
+  public GuestAccess guest(InstantSource clock) throws IOException {
     synchronized (connecting) {
-      if (closed || !runs()) {
+      if (!isAttended()) {
         throw new NoSuchFileException("task " + id() + " does not run");
       }
       var present = guest;
@@ -230,7 +243,7 @@ public final class RunningVm {
                     directory.frozen(),
                     socket(AGENT),
                     () -> guest(clock),
-                    () -> !closed && runs()));
+                    this::isAttended));
   }
 
   private boolean hasAgent() throws IOException {

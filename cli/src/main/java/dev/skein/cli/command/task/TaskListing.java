@@ -72,10 +72,12 @@ public final class TaskListing {
     rows.sort(TaskListing::compare);
     String format = arguments.text("format");
     String previous = "";
+    boolean isDefault = format == null && !idsOnly;
+    if (isDefault && has(rows, "Accelerator")) {
+      String addresses = has(rows, "GuestAddresses") ? "\t{{.GuestAddresses}}" : "";
+      format = "table " + TABLE + "\t{{.Accelerator}}" + addresses;
+    }
     for (Row row : rows) {
-      if (format == null && !idsOnly && !Json.text(row.fields(), "Accelerator").isEmpty()) {
-        format = "table " + TABLE + "\t{{.Accelerator}}";
-      }
       if (row.name().equals(previous)) {
         row.fields().addProperty("Name", " \\_ " + row.name());
       }
@@ -83,15 +85,33 @@ public final class TaskListing {
       listing.addRow(row.fields());
     }
     context.out().print(listing.render(format, arguments.is("quiet")));
+    for (Row row : rows) {
+      if (isDefault && row.isOff()) {
+        String service = row.name().replaceFirst("\\.[^.]*$", "");
+        context.out().flush();
+        context.printError(
+            row.name() + " has powered off: start it with 'skein service start " + service + "'.");
+      }
+    }
+  }
+
+  private static boolean has(List<Row> rows, String field) {
+    return rows.stream().anyMatch(row -> !Json.text(row.fields(), field).isEmpty());
   }
 
   /// A task's row in the listing.
   ///
   /// @param fields the listing's fields
-  private record Row(String name, Instant created, JsonObject fields) {
+  /// @param isOff whether it is a machine that has powered off, and is not replaced
+  private record Row(String name, Instant created, JsonObject fields, boolean isOff) {
     static Row of(JsonElement task, JsonObject fields) {
       Instant created = HumanUnits.instant(Json.text(task, "CreatedAt"));
-      return new Row(Json.text(fields, "Name"), created == null ? Instant.EPOCH : created, fields);
+      boolean isOff =
+          Json.text(task, "Status.State").equals("complete")
+              && Json.text(task, "DesiredState").equals("running")
+              && (!Json.text(fields, "Accelerator").isEmpty()
+                  || Json.flag(task, "Spec.ContainerSpec.System"));
+      return new Row(Json.text(fields, "Name"), created == null ? Instant.EPOCH : created, fields, isOff);
     }
   }
 
@@ -120,6 +140,7 @@ public final class TaskListing {
         .field("Error", this::error)
         .field("Ports", TaskListing::hostPorts)
         .field("Accelerator", task -> Json.text(task, "Status.VM.Accelerator"))
+        .field("GuestAddresses", "GUEST ADDRESSES", TaskListing::guestAddresses)
         .field("UUID", task -> Json.text(task, "Status.VM.UUID"))
         .field("MacAddresses", "MAC ADDRESSES", TaskListing::macAddresses);
   }
@@ -128,6 +149,15 @@ public final class TaskListing {
     List<String> addresses = new ArrayList<>();
     for (JsonElement card : Json.array(task, "Status.VM.Cards")) {
       addresses.add(Json.text(card, "MacAddress"));
+    }
+    return String.join(",", addresses);
+  }
+
+  /// The addresses that a running guest has chosen, or has got on a LAN.
+  private static String guestAddresses(JsonElement task) {
+    List<String> addresses = new ArrayList<>();
+    for (JsonElement card : Json.array(task, "Status.Guest.Cards")) {
+      addresses.addAll(Json.texts(card, "Addresses"));
     }
     return String.join(",", addresses);
   }

@@ -1,5 +1,6 @@
 package dev.skein.manager.route.state;
 
+import dev.skein.model.Vms;
 import dev.skein.model.NodeStates;
 import dev.skein.model.RouteText;
 import dev.skein.model.Routes;
@@ -29,8 +30,6 @@ public record RouteReplicas(Service service, List<Task> tasks, Instant now) {
 
   /// How long a task may refuse a route's port if nothing says that it is up.
   private static final Duration START = Duration.ofSeconds(90);
-
-  private static final Duration BOOT = Duration.ofMinutes(5);
 
   public static RouteReplicas of(ClusterState state, Service service, Instant now) {
     var tasks =
@@ -110,7 +109,7 @@ public record RouteReplicas(Service service, List<Task> tasks, Instant now) {
       return false;
     }
     var seemsUp = probe.getListeningCount() > 0 || task.getStatus().hasHealth();
-    var limit = seemsUp ? PATIENCE : task.getStatus().hasVm() ? BOOT : START;
+    var limit = seemsUp ? PATIENCE : task.getStatus().hasVm() ? Vms.BOOT_MAX : START;
     // A time that is far ahead comes from a wrong clock, and excuses nothing.
     return Times.instant(task.getRunningSince()).until(now).abs().compareTo(limit) < 0;
   }

@@ -1,5 +1,6 @@
 package dev.skein.manager.service.query;
 
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.RequirementsCache;
@@ -36,6 +37,9 @@ import org.jspecify.annotations.Nullable;
 /// Says whether a service, a job or an update has converged, and why not. Depends only on the
 /// replicated state and the time. This class counts the tasks, and [ConvergenceRules] judges them.
 public final class Convergence {
+  /// How long after its start a guest is awaited.
+  private static final Duration GUEST_PATIENCE = Duration.ofSeconds(90);
+
   private final ClusterState state;
   private final Service service;
   private final RequirementsCache revisions;
@@ -82,7 +86,8 @@ public final class Convergence {
         new ConvergenceRules(ObjectView.service(service), request, explanation, answer)
             .decide(stableFor(achieved, request, now));
     if (!isJob && isDone(decided)) {
-      return withRoutes(decided, new RouteReplicas(service, achieved, now));
+      var guest = withGuest(decided, now);
+      return guest != null ? guest : withRoutes(decided, new RouteReplicas(service, achieved, now));
     }
     var lost =
         decided.getState() == ConvergenceState.CONVERGENCE_STATE_PROGRESSING ? lostReplica() : null;
@@ -98,6 +103,29 @@ public final class Convergence {
   private static boolean isDone(ServiceConvergence decided) {
     return decided.getState() == ConvergenceState.CONVERGENCE_STATE_CONVERGED
         || decided.getState() == ConvergenceState.CONVERGENCE_STATE_IDLE;
+  }
+
+  /// A guest that has not used its address prolongs the verification, and then leaves a warning, as
+  /// a route does. Returns null if there is no such guest.
+  private @Nullable ServiceConvergence withGuest(ServiceConvergence decided, Instant now) {
+    var silent = GuestSilence.all(state, service);
+    var guests = silent.isEmpty() ? GuestSilence.booting(state, service) : silent;
+    if (guests.isEmpty()) {
+      return null;
+    }
+    var guest = guests.getLast();
+    var answer = decided.toBuilder().setGuestSilent(true).setMessage(guest.sentence());
+    var ran = Times.instant(guest.task().getRunningSince()).until(now).abs();
+    if (!silent.isEmpty()) {
+      answer.setMessage(guest.sentence() + " " + guest.repair());
+    } else if (ran.compareTo(GUEST_PATIENCE) < 0) {
+      answer.setState(ConvergenceState.CONVERGENCE_STATE_VERIFYING);
+      answer.setStableIn(Times.proto(GUEST_PATIENCE.minus(ran)));
+    } else {
+      var later = " \"skein service explain %s\" will say more.";
+      answer.setMessage(guest.sentence() + later.formatted(service.getSpec().getName()));
+    }
+    return answer.build();
   }
 
   /// A route that does not answer prolongs the verification, and then leaves a warning. It fails

@@ -1,5 +1,7 @@
 package dev.skein.manager.service.query;
 
+import java.util.stream.Stream;
+import dev.skein.manager.vm.state.GuestSilence;
 import static dev.skein.proto.v1.Condition.CONDITION_CHANGING;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
 import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
@@ -165,6 +167,10 @@ public final class ServiceCondition {
     if (!TaskStates.wantsToRun(task)) {
       return SlotHistory.isLost(task, state) ? CONDITION_IDLE : CONDITION_CHANGING;
     }
+    var silence = GuestSilence.of(state, task);
+    if (silence != null) {
+      return silence.isTotal() ? CONDITION_FAILING : CONDITION_DEGRADED;
+    }
     if (TaskStates.tellsOfNoCheck(task.getStatus().getErr())) {
       return isRunning(task) ? CONDITION_DEGRADED : CONDITION_FAILING;
     }
@@ -273,12 +279,16 @@ public final class ServiceCondition {
     return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
   }
 
+  /// The tasks in a bad condition, without silent guests, which are a problem of their own.
+  Stream<Rated> troubled() {
+    return tasks.stream()
+        .filter(rated -> ConditionCounts.isBad(rated.condition))
+        .filter(rated -> GuestSilence.of(state, rated.task) == null);
+  }
+
   /// Says in a sentence what is wrong with the worst task, or returns an empty string.
   String worstTask() {
-    var worst =
-        tasks.stream()
-            .filter(rated -> ConditionCounts.isBad(rated.condition))
-            .min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition)));
+    var worst = troubled().min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition)));
     if (worst.isEmpty()) {
       return "";
     }

@@ -1,5 +1,6 @@
 package dev.skein.manager.service.query;
 
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.PlacementReasons;
@@ -164,6 +165,7 @@ public final class ServiceExplanation {
             && missing == 0
             && filled == wanted
             && !paused
+            && GuestSilence.all(state, service).isEmpty()
             && !unseen);
     answer.setSettled(
         filled == wanted
@@ -180,6 +182,14 @@ public final class ServiceExplanation {
                 wanted,
                 completed == 0 ? "" : ", and " + completed + " completed"));
     addUpdate(paused);
+    if (completed > 0 && ServiceStates.isMachine(service)) {
+      answer.addSentences(
+          "%1$s has powered off: start it with 'skein service start %2$s'."
+              .formatted(wanted == 1 ? "It" : "A replica", service.getSpec().getName()));
+    }
+    GuestSilence.booting(state, service).stream()
+        .limit(SLOTS_MAX)
+        .forEach(guest -> answer.addSentences(guest.sentence()));
     addFormerData();
     if (!ServicePorts.isAllocated(service)) {
       answer.addSentences("It waits for its published ports to be allocated.");

@@ -52,9 +52,7 @@ public record ServiceProblems(ClusterState state, Service service, Instant now) 
   public @Nullable Problem ofTasks() {
     var standing = new ServiceCondition(state, service, now);
     var bad =
-        standing.tasks.stream()
-            .filter(rated -> ConditionCounts.isBad(rated.condition()))
-            .map(ServiceCondition.Rated::task)
+        standing.troubled()            .map(ServiceCondition.Rated::task)
             .toList();
     if (bad.isEmpty()) {
       return JobRuns.isScheduled(service) ? ofEarlierRun() : null;

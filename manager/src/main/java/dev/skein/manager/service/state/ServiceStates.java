@@ -1,5 +1,6 @@
 package dev.skein.manager.service.state;
 
+import dev.skein.model.Vms;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
@@ -41,9 +42,15 @@ public final class ServiceStates {
   }
 
   /// Whether the task has completed, and nobody misses it. A service that clients ask for is not
-  /// healthy without a running task.
+  /// healthy without a running task, unless it is a machine that its owner has powered off.
   public static boolean isDone(Service service, Task task) {
-    return hasCompleted(service, task) && !hasVisitors(service);
+    return hasCompleted(service, task) && (!hasVisitors(service) || isMachine(service));
+  }
+
+  /// Whether its tasks are whole systems, for which an exit with 0 is a power-off.
+  public static boolean isMachine(Service service) {
+    var task = service.getSpec().getTaskTemplate();
+    return Vms.isVm(task) || task.getContainerSpec().getSystem();
   }
 
   /// Returns the name of a task's replica, such as `erp.1`, or the id if the task is forgotten.

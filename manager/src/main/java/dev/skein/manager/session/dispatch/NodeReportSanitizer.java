@@ -320,6 +320,9 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasVm()) {
       taken.setVm(VmReportSanitizer.status(intake, told.getVm()));
     }
+    if (told.hasGuest()) {
+      taken.setGuest(VmReportSanitizer.guest(intake, told.getGuest()));
+    }
     taken.addAllRouteProbes(
         intake.some("probes", told.getRouteProbesList(), NodeReportSanitizer::probe, each -> each));
     return taken.addAllPorts(intake.ports(told.getPortsList())).build();
@@ -340,7 +343,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (level >= Feature.FEATURE_PROJECTS_VALUE) {
       return status;
     }
-    var older = status.toBuilder().clearRouteProbes();
+    var older = status.toBuilder().clearRouteProbes().clearGuest();
     if (older.hasVm()) {
       older.getVmBuilder().getHardwareBuilder().clearTpm().clearSecureBoot();
       older.getVmBuilder().clearUuid().clearCards();

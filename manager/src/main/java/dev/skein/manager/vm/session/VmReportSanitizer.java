@@ -1,5 +1,7 @@
 package dev.skein.manager.vm.session;
 
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.ImageName;
 import dev.skein.model.Mounts;
@@ -19,6 +21,7 @@ public final class VmReportSanitizer {
   private static final int MACHINE_TYPES = 128;
   private static final int CPU_MODELS = 256;
   private static final int CARDS = 32;
+  private static final int GUEST_CARDS = 32;
   private static final int DISKS_BYTES = 64 << 10;
 
   private VmReportSanitizer() {}
@@ -93,6 +96,21 @@ public final class VmReportSanitizer {
         .setNetworkId(intake.line("network", told.getNetworkId(), NAME_CHARS))
         .setMacAddress(intake.line("MAC address", told.getMacAddress(), NAME_CHARS))
         .build();
+  }
+
+  public static GuestReport guest(ReportSanitizer intake, GuestReport told) {
+    var taken = GuestReport.newBuilder().setBootFailure(name(intake, told.getBootFailure()));
+    for (var card : told.getCardsList().stream().limit(GUEST_CARDS).toList()) {
+      taken
+          .addCardsBuilder()
+          .setState(known(card.getState()))
+          .setMacAddress(name(intake, card.getMacAddress()))
+          .setAssigned(name(intake, card.getAssigned()))
+          .addAllAddresses(names(intake, card.getAddressesList(), Vms.SEEN_ADDRESSES_MAX))
+          .setSent(card.getSent())
+          .setAskedDhcp(card.getAskedDhcp());
+    }
+    return taken.build();
   }
 
   /// A value of a newer version becomes UNSPECIFIED.

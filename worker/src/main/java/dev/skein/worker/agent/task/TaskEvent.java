@@ -1,5 +1,6 @@
 package dev.skein.worker.agent.task;
 
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
@@ -82,6 +83,9 @@ public sealed interface TaskEvent {
 
   /// The node has probed the port of one of its routes.
   record RouteProbed(RouteProbe result) implements TaskEvent {}
+
+  /// The node has learned more about its guest.
+  record GuestSeen(GuestReport report) implements TaskEvent {}
 
   /// Stopping it failed; it is tried again.
   record StopFailed(String reason) implements TaskEvent {}

@@ -168,6 +168,10 @@ public final class TaskStateMachine {
       case TaskEvent.Probed(var healthy, var output) -> probed(task, healthy, output, now);
       case TaskEvent.RouteProbed(var result) ->
           task.state() == TaskState.TASK_STATE_RUNNING ? routeProbed(task, result) : task;
+      case TaskEvent.GuestSeen(var report) ->
+          TaskStates.isTerminal(task.state())
+              ? task
+              : task.withStatus(task.status().toBuilder().setGuest(report).build());
       case TaskEvent.StopFailed(var reason) ->
           task.operation() == Operation.STOP ? retryLater(task, reason, now) : task;
       case TaskEvent.Removed() ->
@@ -274,7 +278,7 @@ public final class TaskStateMachine {
 
   /// All processes of the task have ended; chooses the terminal state.
   private static WorkerTask ended(WorkerTask task, TaskEvent.Exited exit, Instant now) {
-    var status = task.status().toBuilder();
+    var status = task.status().toBuilder().clearGuest();
     status.getContainerStatusBuilder().setExitCode(exit.code());
     var withCode = task.withStatus(status.build());
     var memory = exit.oomKilled() ? TaskExit.OUT_OF_MEMORY : "";

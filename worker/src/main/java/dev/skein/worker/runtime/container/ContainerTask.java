@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.container;
 
+import java.time.Instant;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.process.Signal;
@@ -179,7 +180,7 @@ final class ContainerTask extends StartedTask {
     } catch (IOException e) {
       // It may have filled the disk, and its end frees the space.
       LOG.warn("the exit code of task {} is not on the disk: {}", id(), e.getMessage());
-      return TaskExit.of(code, outOfMemory, services.clock().instant());
+      return exit(code, outOfMemory, services.clock().instant());
     }
   }
 
@@ -226,9 +227,15 @@ final class ContainerTask extends StartedTask {
   }
 
   private TaskExit noted() throws IOException {
-    return TaskExit.of(
+    return exit(
         directory.exitCode().orElse(TaskExit.LOST_CODE),
         directory.endedOutOfMemory(),
         directory.exitedAt());
+  }
+
+  private TaskExit exit(int code, boolean outOfMemory, Instant at) {
+    var ended = TaskExit.of(code, outOfMemory, at);
+    var options = spec().container();
+    return options != null && options.spec().getSystem() ? SystemContainer.explain(ended) : ended;
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.worker.runtime.TaskExit;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.host.cgroup.ProcessContainment;
@@ -31,6 +32,9 @@ final class SystemContainer {
   private static final String INIT = "/sbin/init";
   private static final Path CGROUPS = Path.of("/sys/fs/cgroup");
   private static final String INTERFACES = "/etc/network/interfaces";
+
+  private static final int POWER_OFF_CODE = 130;
+  private static final int REBOOT_CODE = 129;
 
   /// What powers each init off, by the name of its file. Others take SIGINT as Ctrl-Alt-Del, and a
   /// reboot ends a container too. LXC's SIGPWR does nothing with Debian's own `inittab`.
@@ -110,10 +114,10 @@ final class SystemContainer {
     if (init.isPresent() && given.getStopSignal().isEmpty() && image.text("StopSignal").isEmpty()) {
       stopSignal = Signal.parse(STOP_SIGNALS.getOrDefault(init.get(), "TERM"));
     }
-    // These end only by reboot(2), which in a pid namespace ends just the namespace. The capability
-    // also allows kexec, so it needs the default seccomp profile, which does not.
+    // In a pid namespace, reboot(2) ends just the namespace, and tells a power-off from a reboot.
+    // The capability also allows kexec, so it needs the default seccomp profile, which does not.
     var seccomp = given.getPrivileges().getSeccomp();
-    if (init.filter(List.of("init", "openrc-init")::contains).isPresent()
+    if (init.isPresent()
         && seccomp.getProfile().isEmpty()
         && !seccomp.getMode().equals("unconfined")) {
       spec.addCapabilityAdd("CAP_SYS_BOOT");
@@ -121,6 +125,15 @@ final class SystemContainer {
     return task.withEnv(environment)
         .withStopSignal(stopSignal)
         .withContainer(new ContainerOptions(spec.build(), OciSpec.options(task).logDriver()));
+  }
+
+  /// The kernel reports a power-off as the init's death by SIGINT, and a reboot as one by SIGHUP.
+  static TaskExit explain(TaskExit init) {
+    return switch (init.code()) {
+      case POWER_OFF_CODE -> TaskExit.of(0, init.oomKilled(), init.at());
+      case REBOOT_CODE -> init.withMessage("task: the system has rebooted");
+      default -> init;
+    };
   }
 
   private static void addTmpfs(ContainerSpec.Builder spec, String target, int mode) {

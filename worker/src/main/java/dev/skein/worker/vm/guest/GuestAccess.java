@@ -111,7 +111,13 @@ public final class GuestAccess implements AutoCloseable {
     };
   }
 
-  private byte[] recent() throws IOException {
+  /// Returns the addresses that the guest's agent lists for a card. Throws without an agent.
+  public List<String> addresses(String mac) throws IOException, InterruptedException {
+    return agent().addresses(mac);
+  }
+
+  /// Returns the end of the serial port's output on this node.
+  public byte[] recent() throws IOException {
     try (var log = Files.newByteChannel(ports.log)) {
       log.position(Math.max(0, log.size() - REPLAY_BYTES));
       return Channels.newInputStream(log).readNBytes(REPLAY_BYTES);

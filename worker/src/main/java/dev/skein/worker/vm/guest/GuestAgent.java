@@ -1,5 +1,8 @@
 package dev.skein.worker.vm.guest;
 
+import java.util.stream.Stream;
+import java.util.Objects;
+import java.util.List;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
@@ -34,6 +37,9 @@ final class GuestAgent implements AutoCloseable {
   /// No JSON has this byte. It resets the agent's parser, and marks the answer to a sync.
   private static final int DELIMITER = 0xff;
 
+  /// Commands wait meanwhile.
+  private static final Duration ADDRESSES_PATIENCE = Duration.ofSeconds(2);
+
   private static final Gson GSON = new Gson();
   private static final Pattern COUNT = Pattern.compile("\\{\"return\": *([0-9]{1,9})");
 
@@ -54,6 +60,14 @@ final class GuestAgent implements AutoCloseable {
   private record Answer(@SerializedName("return") @Nullable Result result, @Nullable Fault error) {}
 
   private record Fault(@Nullable String desc) {}
+
+  private record Interfaces(@SerializedName("return") @Nullable List<Interface> all) {}
+
+  private record Interface(
+      @SerializedName("hardware-address") @Nullable String mac,
+      @SerializedName("ip-addresses") @Nullable List<Address> addresses) {}
+
+  private record Address(@SerializedName("ip-address") @Nullable String text) {}
 
   private final Path socket;
   private final Duration patience;
@@ -80,6 +94,25 @@ final class GuestAgent implements AutoCloseable {
   int count(String command, Duration limit) throws IOException, InterruptedException {
     var count = COUNT.matcher(answer(command, Map.of(), limit));
     return count.lookingAt() ? Integer.parseInt(count.group(1)) : -1;
+  }
+
+  /// The addresses of the guest's interfaces with this MAC address, as the guest has written them.
+  List<String> addresses(String mac) throws IOException, InterruptedException {
+    var line = answer("guest-network-get-interfaces", Map.of(), ADDRESSES_PATIENCE);
+    try {
+      var answer = GSON.fromJson(line, Interfaces.class);
+      return present(answer == null ? null : answer.all)
+          .filter(each -> mac.equalsIgnoreCase(each.mac))
+          .flatMap(each -> present(each.addresses))
+          .flatMap(address -> Stream.ofNullable(address.text))
+          .toList();
+    } catch (JsonParseException e) {
+      return List.of();
+    }
+  }
+
+  private static <T> Stream<T> present(@Nullable List<T> list) {
+    return list == null ? Stream.empty() : list.stream().filter(Objects::nonNull);
   }
 
   private String answer(String command, Map<String, ?> arguments, Duration limit)

@@ -1,5 +1,7 @@
 package dev.skein.worker.runtime.container;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -87,7 +89,7 @@ class SystemBootTest {
     assertThat(exec("cat /run/secrets/word")).isEqualTo("sesame");
     assertThat(exec("ip -o -4 address show eth0")).contains("10.9.9.1/24");
     assertThat(exec("cat /proc/1/cgroup")).contains(":/init.scope").doesNotContain("skein");
-    assertThat(exec("grep CapBnd /proc/1/status")).endsWith("a80425fb");
+    assertThat(exec("grep CapBnd /proc/1/status")).endsWith("a84425fb");
     assertThat(lab.runtime().usage(ID).processes()).isGreaterThan(1);
     exec("cd /sys/fs/cgroup; echo max >memory.max; echo -1 >memory/memory.memsw.limit_in_bytes");
     exec("echo -1 >/sys/fs/cgroup/memory/memory.limit_in_bytes");
@@ -104,6 +106,21 @@ class SystemBootTest {
         .doesNotContain("\033[0;");
     lab.runtime().remove(ID);
     assertThat(Path.of("/sys/fs/cgroup/systemd" + lab.runtime().cgroup(ID))).doesNotExist();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "systemd,systemd-sysv,poweroff,0",
+    "systemd,systemd-sysv,reboot,129",
+    "sysvinit,sysvinit-core,poweroff,0"
+  })
+  void aPowerOffIsASuccessAndARebootIsNone(String name, String init, String command, int code)
+      throws Exception {
+    var task = boot(Layers.debian(name, init));
+    ContainerLab.await(() -> exec("runlevel").matches("N [25]"));
+
+    exec("(sleep 1; %s) >/dev/null 2>&1 &".formatted(command));
+    assertThat(ContainerLab.exitOf(task).code()).isEqualTo(code);
   }
 
   @Test

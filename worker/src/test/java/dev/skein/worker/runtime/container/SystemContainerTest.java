@@ -1,5 +1,7 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.worker.runtime.TaskExit;
+import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -69,8 +71,8 @@ class SystemContainerTest {
 
   @ParameterizedTest
   @CsvSource({
-    "systemd,RTMIN+3,0",
-    "busybox,USR2,0",
+    "systemd,RTMIN+3,1",
+    "busybox,USR2,1",
     "openrc-init,TERM,1",
     "init,INT,1",
     "x,TERM,0"
@@ -84,6 +86,14 @@ class SystemContainerTest {
     assertThat(OciSpec.container(task("{}", "")).getCapabilityAddList()).hasSize(added);
     var unconfined = task("{}", "privileges {seccomp {mode: 'unconfined'}}");
     assertThat(OciSpec.container(unconfined).getCapabilityAddList()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"130,0,finished", "129,129,has rebooted", "0,0,finished", "137,137,non-zero exit"})
+  void onlyAPowerOffOrAnExitWithZeroIsASuccess(int ofInit, int code, String message) {
+    var exit = SystemContainer.explain(TaskExit.of(ofInit, false, Instant.EPOCH));
+    assertThat(exit.code()).isEqualTo(code);
+    assertThat(exit.message()).contains(message);
   }
 
   @Test

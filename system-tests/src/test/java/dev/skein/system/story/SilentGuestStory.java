@@ -19,17 +19,17 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Imported servers that nothing reaches, and one that its owner powers off.
 abstract class SilentGuestStory extends ContainerLabStory {
-  private static final Duration BOOT = Duration.ofMinutes(5);
+  private static final Duration BOOT = Duration.ofMinutes(3);
   private static final String STATIC = "sends from 192.168.77.50 instead of its address";
 
   /// Makes a copy of the small guest in which a static address takes the place of DHCP.
   private static final String MAKE_STATIC =
       """
-      cd "$1" && qemu-img convert -O raw "$2" static.raw && mkdir -p patch/bin
-      printf '#!/bin/sh\\nip link set eth0 up\\nip addr add 192.168.77.50/24 dev eth0\\n' >patch/bin/udhcpc
-      chmod +x patch/bin/udhcpc
+      cd "$1" && qemu-img convert -O raw "$2" static.raw && mkdir -p patch/etc
+      printf '#!/bin/sh\\nip link set eth0 up\\nip addr add 192.168.77.50/24 dev eth0\\nkill -9 $PPID\\n' >patch/etc/dhcp
+      chmod +x patch/etc/dhcp
       mcopy -i static.raw@@1M ::cloud.rd cloud.rd
-      (cd patch && echo bin/udhcpc | busybox cpio -o -H newc) >>cloud.rd
+      (cd patch && echo etc/dhcp | busybox cpio -o -H newc) >>cloud.rd
       mcopy -o -i static.raw@@1M cloud.rd ::
       """;
 
@@ -118,7 +118,7 @@ abstract class SilentGuestStory extends ContainerLabStory {
     assertThat(skein("service ps old")).contains("GUEST ADDRESSES", "192.168.77.50");
     skein("task migrate old");
     assertThat(problems()).contains(STATIC);
-    skein("exec old busybox udhcpc -q -s /etc/dhcp");
+    skein("exec old ip addr add 192.0.0.2/29 dev eth0");
     awaitNoProblem("old");
     assertThat(skein("service explain old")).contains("is as desired").doesNotContain("booting");
   }

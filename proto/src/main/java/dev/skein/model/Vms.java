@@ -1,6 +1,5 @@
 package dev.skein.model;
 
-import java.time.Duration;
 import com.google.protobuf.ProtocolMessageEnum;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
@@ -13,6 +12,7 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VmSpec;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,6 +1,5 @@
 package dev.skein.worker;
 
-import dev.skein.worker.vm.watch.GuestWatcher;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.oci.NodeImages;
@@ -55,6 +54,7 @@ import dev.skein.worker.stats.UsageMetrics;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferConfig;
 import dev.skein.worker.vm.migrate.QemuMigrator;
+import dev.skein.worker.vm.watch.GuestWatcher;
 import dev.skein.worker.volume.store.VolumeNodeHistory;
 import dev.skein.worker.volume.store.VolumeService;
 import io.grpc.Channel;

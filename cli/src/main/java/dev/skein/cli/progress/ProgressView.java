@@ -1,9 +1,9 @@
 package dev.skein.cli.progress;
 
-import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.model.ConvergenceRules;
+import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotProgress;
 import java.util.ArrayList;
@@ -71,7 +71,9 @@ final class ProgressView {
   private String verification(ServiceConvergence progress) {
     String message = progress.getMessage();
     if (progress.getGuestSilent()) {
-      return progress.getState() == ConvergenceState.CONVERGENCE_STATE_VERIFYING ? message : "The tasks run, but a guest is silent";
+      return progress.getState() == ConvergenceState.CONVERGENCE_STATE_VERIFYING
+          ? message
+          : "The tasks run, but a guest is silent";
     }
     return switch (progress.getState()) {
       case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE ->

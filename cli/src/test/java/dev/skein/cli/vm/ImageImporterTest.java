@@ -207,7 +207,9 @@ class ImageImporterTest {
     var image = imported("machine.ova");
     assertThat(image)
         .contains("--cpus 1 --memory 256m --firmware bios --disk-bus scsi --network-card e1000")
-        .endsWith("skein service create --name old --vm --keep-disk old --restart-condition on-failure old:1");
+        .endsWith(
+            "skein service create --name old --vm --keep-disk old --restart-condition on-failure"
+                + " old:1");
     assertThat(config).contains("\"dev.skein.vm.disk-bus\":\"scsi\"");
     assertHasTheDisk();
     assertThat(imported("machine.ovf")).isEqualTo(image);
@@ -386,7 +388,8 @@ class ImageImporterTest {
       assertThat(imported("packed")).isEqualTo(image);
     }
     sh("mkdir root/etc/vzdump; touch root/etc/vzdump/pct.conf; tar -C root -cf vzdump.tar .");
-    assertThat(imported("vzdump.tar")).endsWith("--system --keep-disk old --restart-condition on-failure old:1");
+    assertThat(imported("vzdump.tar"))
+        .endsWith("--system --keep-disk old --restart-condition on-failure old:1");
   }
 
   @Test
@@ -405,7 +408,8 @@ class ImageImporterTest {
       var expected = sh(pack + " -C backup/container/rootfs -c . | " + list + "-");
       sh(pack + " -cf backup.tar backup; " + pack + " -C backup/container -cf image.tar .");
       for (var file : List.of("backup.tar", "image.tar")) {
-        assertThat(imported(file)).endsWith("--system --keep-disk old --restart-condition on-failure old:1");
+        assertThat(imported(file))
+            .endsWith("--system --keep-disk old --restart-condition on-failure old:1");
         assertThat(sh(list + "layer0")).isEqualTo(expected);
         sh("tar -xOf layer0 ./sparse | cmp - backup/container/rootfs/sparse");
       }

@@ -1,12 +1,12 @@
 package dev.skein.manager.dashboard;
 
-import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceCondition;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;

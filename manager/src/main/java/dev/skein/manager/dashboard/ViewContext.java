@@ -1,6 +1,5 @@
 package dev.skein.manager.dashboard;
 
-import dev.skein.manager.vm.state.GuestSilence;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.node.NodeNames;
@@ -14,6 +13,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceCondition;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Condition;

@@ -78,7 +78,11 @@ final class ProblemCauses {
       case PROBLEM_TYPE_UPDATE_FAILED, PROBLEM_TYPE_ROUTE_UNANSWERED, PROBLEM_TYPE_PORT_REFUSES ->
           ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING, PROBLEM_TYPE_GUEST_SILENT);
       case PROBLEM_TYPE_ROUTE_ERRORS ->
-          ofService(problem, PROBLEM_TYPE_REPLICAS_FAILING, PROBLEM_TYPE_GUEST_SILENT, PROBLEM_TYPE_ROUTE_UNANSWERED);
+          ofService(
+              problem,
+              PROBLEM_TYPE_REPLICAS_FAILING,
+              PROBLEM_TYPE_GUEST_SILENT,
+              PROBLEM_TYPE_ROUTE_UNANSWERED);
       case PROBLEM_TYPE_DEPLOYMENT_FAILED ->
           ofService(
               problem,

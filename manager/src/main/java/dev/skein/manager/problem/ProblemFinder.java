@@ -1,6 +1,5 @@
 package dev.skein.manager.problem;
 
-import dev.skein.manager.vm.query.GuestProblems;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
@@ -22,6 +21,7 @@ import dev.skein.manager.stack.query.StackProblems;
 import dev.skein.manager.tunnel.query.TunnelProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
 import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.vm.query.GuestProblems;
 import dev.skein.manager.volume.query.StandbyProblems;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.model.Times;

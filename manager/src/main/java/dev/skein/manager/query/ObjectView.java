@@ -1,6 +1,5 @@
 package dev.skein.manager.query;
 
-import dev.skein.manager.vm.state.GuestSilence;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.plan.schedule.WaitReasons;
@@ -10,6 +9,7 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.manager.tunnel.state.TunnelProgress;
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodeStates;

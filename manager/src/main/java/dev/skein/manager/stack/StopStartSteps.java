@@ -1,6 +1,5 @@
 package dev.skein.manager.stack;
 
-import dev.skein.model.Vms;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
@@ -13,6 +12,7 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.Service;
@@ -145,7 +145,11 @@ final class StopStartSteps {
     if (!service.getStopped()) {
       var health = new DependencyHealth(state, service, now);
       return health.state() == StackServiceState.STACK_SERVICE_STATE_VERIFYING
-          ? waiting(name, health.awaitsAnswer() ? (Vms.isVm(service.getSpec().getTaskTemplate()) ? "its guests" : "its routes") : "the end of its monitoring period")
+          ? waiting(
+              name,
+              health.awaitsAnswer()
+                  ? (Vms.isVm(service.getSpec().getTaskTemplate()) ? "its guests" : "its routes")
+                  : "the end of its monitoring period")
           : health.status().build();
     }
     var unmet = needs(name).filter(each -> !holds(each)).findFirst();

@@ -22,7 +22,10 @@ class GuestFramePropertyTest extends ParserProperties {
   Arbitrary<String> wellFormed() {
     return all(
         "\377".repeat(6) + "RT\0SK\0",
-        any("\10\6\0\1\10\0\6\4\0\1RT\0SK\0", "\10\0E\0\1H\0\0\0\0@\21\0\0", "\206\335`\0\0\0\0\20:\377"),
+        any(
+            "\10\6\0\1\10\0\6\4\0\1RT\0SK\0",
+            "\10\0E\0\1H\0\0\0\0@\21\0\0",
+            "\206\335`\0\0\0\0\20:\377"),
         any("\12\0\1\2", "\0\0\0\0", "\376\200\0\0"),
         "\377\377\377\377\0D\0C",
         any("", "\n\033[1mShell> ", " 0x0742076107650753"));
@@ -37,7 +40,8 @@ class GuestFramePropertyTest extends ParserProperties {
 
   private static CardReport read(String input) {
     var bytes = input.getBytes(ISO_8859_1);
-    assertThat(BootMessages.ofSerialPort(bytes) + BootMessages.ofScreen(input)).matches("[ -~]{0,80}");
+    assertThat(BootMessages.ofSerialPort(bytes) + BootMessages.ofScreen(input))
+        .matches("[ -~]{0,80}");
     var evidence = new CardEvidence(CARD, CardReport.getDefaultInstance());
     evidence.sent(bytes);
     return evidence.after(Duration.ZERO);

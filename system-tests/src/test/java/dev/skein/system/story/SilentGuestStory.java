@@ -42,7 +42,8 @@ abstract class SilentGuestStory extends ContainerLabStory {
         new Cli(host, directory.toString(), Map.of("PATH", System.getenv("PATH")))
             .run("image", "import", "--format", "raw", disk.toString(), name + ":1");
     assertThat(imported.code()).as(imported.err()).isZero();
-    var printed = (imported.out() + imported.err()).replaceAll("(?s).*Run it with: skein ([^\n]*).*", "$1");
+    var printed =
+        (imported.out() + imported.err()).replaceAll("(?s).*Run it with: skein ([^\n]*).*", "$1");
     var created = manager.run(words(printed.replace("--vm", "--vm " + flags)));
     assertThat(created.code()).as(created.err()).isZero();
     return created.err();
@@ -110,7 +111,8 @@ abstract class SilentGuestStory extends ContainerLabStory {
   @ReleaseOnly(cheaper = {"CardEvidenceTest", "GuestProblemsTest"})
   void aStaticAddressIsAProblemOnEveryNodeUntilTheGuestUsesItsOwn() throws Exception {
     var small = Guest.SMALL.disk().toString();
-    Command.run(List.of("sh", "-ec", MAKE_STATIC, "sh", directory.toString(), small), Map.of()).ok();
+    Command.run(List.of("sh", "-ec", MAKE_STATIC, "sh", directory.toString(), small), Map.of())
+        .ok();
 
     importAndRun(directory.resolve("static.raw"), "old", "--memory 128m -p 8010:80 -d");
 
@@ -144,7 +146,8 @@ abstract class SilentGuestStory extends ContainerLabStory {
   void aServerStaysOffAfterItsPowerOffButNotAfterACrash() throws Exception {
     var first = ps("old", "{{.ID}}");
     skein("exec -d old sh -c ?", "sleep 1; poweroff -f");
-    Await.soon("it is off", () -> assertThat(ps("old", "{{.CurrentState}}")).startsWith("Complete"));
+    Await.soon(
+        "it is off", () -> assertThat(ps("old", "{{.CurrentState}}")).startsWith("Complete"));
     for (var node : lab.nodes()) {
       node.kill();
       node.start();

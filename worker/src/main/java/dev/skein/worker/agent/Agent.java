@@ -1,11 +1,11 @@
 package dev.skein.worker.agent;
 
-import dev.skein.proto.v1.GuestReport;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;

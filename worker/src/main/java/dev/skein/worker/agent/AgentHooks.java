@@ -1,7 +1,7 @@
 package dev.skein.worker.agent;
 
-import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.proto.v1.Node;

@@ -240,10 +240,7 @@ public final class RunningVm {
             present != null
                 ? present
                 : new FileSystemFreeze(
-                    directory.frozen(),
-                    socket(AGENT),
-                    () -> guest(clock),
-                    this::isAttended));
+                    directory.frozen(), socket(AGENT), () -> guest(clock), this::isAttended));
   }
 
   private boolean hasAgent() throws IOException {

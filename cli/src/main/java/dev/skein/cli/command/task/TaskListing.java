@@ -111,7 +111,8 @@ public final class TaskListing {
               && Json.text(task, "DesiredState").equals("running")
               && (!Json.text(fields, "Accelerator").isEmpty()
                   || Json.flag(task, "Spec.ContainerSpec.System"));
-      return new Row(Json.text(fields, "Name"), created == null ? Instant.EPOCH : created, fields, isOff);
+      return new Row(
+          Json.text(fields, "Name"), created == null ? Instant.EPOCH : created, fields, isOff);
     }
   }
 

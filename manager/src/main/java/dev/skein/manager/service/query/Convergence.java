@@ -1,6 +1,5 @@
 package dev.skein.manager.service.query;
 
-import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.RequirementsCache;
@@ -14,6 +13,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.ConvergenceRules;
@@ -122,8 +122,8 @@ public final class Convergence {
       answer.setState(ConvergenceState.CONVERGENCE_STATE_VERIFYING);
       answer.setStableIn(Times.proto(GUEST_PATIENCE.minus(ran)));
     } else {
-      var later = " \"skein service explain %s\" will say more.";
-      answer.setMessage(guest.sentence() + later.formatted(service.getSpec().getName()));
+      var name = service.getSpec().getName();
+      answer.setMessage("%s See \"skein service explain %s\".".formatted(guest.sentence(), name));
     }
     return answer.build();
   }

@@ -1,7 +1,5 @@
 package dev.skein.manager.service.query;
 
-import java.util.stream.Stream;
-import dev.skein.manager.vm.state.GuestSilence;
 import static dev.skein.proto.v1.Condition.CONDITION_CHANGING;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
 import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
@@ -17,6 +15,7 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -38,6 +37,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The condition of a service and of its tasks, for the list of problems and for the views. It only
@@ -288,7 +288,8 @@ public final class ServiceCondition {
 
   /// Says in a sentence what is wrong with the worst task, or returns an empty string.
   String worstTask() {
-    var worst = troubled().min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition)));
+    var worst =
+        troubled().min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition)));
     if (worst.isEmpty()) {
       return "";
     }

@@ -1,6 +1,5 @@
 package dev.skein.manager.service.query;
 
-import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.PlacementReasons;
@@ -15,6 +14,7 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Defaults;

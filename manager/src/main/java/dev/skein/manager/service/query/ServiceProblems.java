@@ -8,7 +8,6 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_RUNTIME_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_UPDATE_FAILED;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.state.JobRuns;
@@ -51,9 +50,7 @@ public record ServiceProblems(ClusterState state, Service service, Instant now) 
   /// Returns the problem of the service's tasks, or null if they have none.
   public @Nullable Problem ofTasks() {
     var standing = new ServiceCondition(state, service, now);
-    var bad =
-        standing.troubled()            .map(ServiceCondition.Rated::task)
-            .toList();
+    var bad = standing.troubled().map(ServiceCondition.Rated::task).toList();
     if (bad.isEmpty()) {
       return JobRuns.isScheduled(service) ? ofEarlierRun() : null;
     }

@@ -21,10 +21,15 @@ public final class GuestProblems {
       if (!silent.isEmpty()) {
         var name = service.getSpec().getName();
         var first = silent.getFirst();
-        var count = silent.size() == 1 ? "" : " In all, %d guests are silent.".formatted(silent.size());
+        var count =
+            silent.size() == 1 ? "" : " In all, %d guests are silent.".formatted(silent.size());
         found.add(
             Problems.degraded(
-                    PROBLEM_TYPE_GUEST_SILENT, "service", name, first.sentence() + count, first.repair())
+                    PROBLEM_TYPE_GUEST_SILENT,
+                    "service",
+                    name,
+                    first.sentence() + count,
+                    first.repair())
                 .setService(name)
                 .setCondition(new ServiceCondition(seen.state(), service, seen.now()).condition)
                 .build());

@@ -1,10 +1,10 @@
 package dev.skein.manager.vm.session;
 
-import dev.skein.model.Vms;
-import dev.skein.proto.v1.GuestReport;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.ImageName;
 import dev.skein.model.Mounts;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.KeptDisk;
 import dev.skein.proto.v1.VmCard;
 import dev.skein.proto.v1.VmSpec;

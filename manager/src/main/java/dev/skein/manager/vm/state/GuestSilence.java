@@ -1,9 +1,8 @@
 package dev.skein.manager.vm.state;
 
-import dev.skein.model.Discs;
-import dev.skein.state.Kinds;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.Discs;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.CardReport;
@@ -13,6 +12,7 @@ import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -114,7 +114,8 @@ public record GuestSilence(
     var look = "Look at its screen on the page, or run \"skein console %s\"".formatted(name);
     if (card == null) {
       return ("Try \"skein service update %1$s %2$s\" or another --disk-bus, or boot an installer"
-              + " with \"skein service update --cdrom IMAGE --boot-cdrom %2$s\". The page shows its screen.")
+              + " with \"skein service update --cdrom IMAGE --boot-cdrom %2$s\". The page shows"
+              + " its screen.")
           .formatted(otherHardware(), name);
     }
     if (card.getAssigned().isEmpty() && card.getAskedDhcp()) {

@@ -46,7 +46,8 @@ class GuestProblemsTest {
   }
 
   private List<Problem> problems() {
-    return ProblemFinder.of(new Observation(world.state(), Map.of(), List.of(), world.now())).stream()
+    return ProblemFinder.of(new Observation(world.state(), Map.of(), List.of(), world.now()))
+        .stream()
         .filter(problem -> problem.getService().equals("erp"))
         .toList();
   }

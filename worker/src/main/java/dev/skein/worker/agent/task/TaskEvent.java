@@ -1,7 +1,7 @@
 package dev.skein.worker.agent.task;
 
-import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.RouteProbe;

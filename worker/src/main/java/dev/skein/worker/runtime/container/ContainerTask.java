@@ -1,6 +1,5 @@
 package dev.skein.worker.runtime.container;
 
-import java.time.Instant;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.process.Signal;
@@ -17,6 +16,7 @@ import dev.skein.worker.runtime.log.TaskLog;
 import dev.skein.worker.runtime.oci.SecurityProfile;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;

@@ -1,6 +1,5 @@
 package dev.skein.worker.runtime.container;
 
-import dev.skein.worker.runtime.TaskExit;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.host.cgroup.ProcessContainment;
@@ -14,6 +13,7 @@ import dev.skein.proto.v1.TmpfsOptions;
 import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.StartResources.Bind;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.oci.RuntimeSpecJson;
 import java.io.IOException;

@@ -14,8 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/// Commands and consoles of one running VM. It connects to nothing until it is used.
-/// Thread-safe.
+/// Commands and consoles of one running VM. It connects to nothing until it is used. Thread-safe.
 public final class GuestAccess implements AutoCloseable {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final int REPLAY_BYTES = 16 << 10;

@@ -1,7 +1,5 @@
 package dev.skein.worker.runtime.container;
 
-import dev.skein.worker.runtime.TaskExit;
-import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,11 +11,13 @@ import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.SystemContainer.Layout;
 import dev.skein.worker.runtime.oci.RuntimeSpecJson;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;

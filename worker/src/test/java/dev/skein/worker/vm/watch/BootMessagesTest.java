@@ -49,9 +49,7 @@ class BootMessagesTest {
 
   @Test
   void aFirmwareWithoutAShellWaitsForAKey() {
-    var output =
-        "BdsDxe: No bootable option or device was found.\r\n"
-            + "BdsDxe: Press any key to enter the Boot Manager Menu.\r\n";
+    var output = "\r\nBdsDxe: Press any key to enter the Boot Manager Menu.\r\n";
     assertThat(serial(output)).isEqualTo("No bootable option or device was found");
     assertThat(serial(output + "BdsDxe: starting Boot0001")).isEmpty();
   }

@@ -121,6 +121,7 @@ class CardEvidenceTest {
   void theQuestionComesFromTheGatewaySoThatItIsNoConflict() {
     var router = "02534b000001";
     assertThat(HexFormat.of().formatHex(routed.question(HexFormat.of().parseHex(router))))
-        .startsWith(MAC + router + "0806" + "0001080006040001" + router + "0a000101" + MAC + "0a000102");
+        .startsWith(
+            MAC + router + "0806" + "0001080006040001" + router + "0a000101" + MAC + "0a000102");
   }
 }

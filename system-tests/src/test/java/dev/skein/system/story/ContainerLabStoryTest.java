@@ -70,6 +70,10 @@ final class ContainerLabStoryTest {
   @Order(1)
   final class ComposeSequence extends ComposeSequenceStory {}
 
+  @Nested
+  @Order(1)
+  final class Lan extends LanStory {}
+
   /// Late, because its worker joins again as a new node.
   @Nested
   @Order(2)

@@ -30,6 +30,7 @@ import java.net.NetworkInterface;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -233,6 +234,26 @@ final class LanAsRootTest {
           hosts.pass(NodeNetworks.REPAIR_PERIOD);
           return !Files.exists(h1.place.directory());
         });
+  }
+
+  @Test
+  void aGuestOnALanAndOnBridgeGetsNoDefaultRouteFromItsNode() throws IOException {
+    lan(Lans.MACVLAN, "");
+    var h1 = hosts.host();
+    var joined = List.of(h1.allocate("vm.1", "lan"));
+    var task =
+        h1.attach(StandIn.request(Mode.BRIDGE, joined, PORT).forGuest(machine(joined).guest()));
+    var guest = new StandIn(hosts, task).inside;
+
+    var script = hosts.directory.resolve("script");
+    Files.writeString(script, "#!/bin/sh\necho $1 $ip router=$router dns=$dns\n");
+    hosts.closeLater(() -> Files.delete(script));
+    Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));
+
+    assertThat(guest.run("busybox", "udhcpc", "-fnq", "-T1", "-t30", "-ieth1", "-s", script + ""))
+        .contains("bound 192.0.0.2 router= dns=192.0.0.1");
+    assertThat(get(namespace(task), "192.0.0.2")).isEqualTo("vm 192.0.0.1");
+    assertThat(get(hosts.wire, h1.address(), 18_080)).isEqualTo("vm 192.0.0.1");
   }
 
   @Test

@@ -205,7 +205,11 @@ public final class Vms {
       var card = GuestCard.newBuilder().setNetworkId(id).setLan(isLan);
       cards.add(card.setMac(attachment.getMacAddress()).build());
     }
-    if (cards.isEmpty() && !Networks.joins(task.getSpec(), Networks.NONE)) {
+    var isBridged =
+        cards.isEmpty()
+            ? !Networks.joins(task.getSpec(), Networks.NONE)
+            : Networks.joins(task.getSpec(), Networks.BRIDGE);
+    if (isBridged && cards.stream().allMatch(GuestCard::getLan)) {
       cards.add(GuestCard.newBuilder().setNetworkId(Networks.BRIDGE).build());
     }
     return cards;

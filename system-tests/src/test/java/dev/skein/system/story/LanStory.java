@@ -38,7 +38,8 @@ abstract class LanStory extends ContainerLabStory {
   @Order(1)
   void anotherHostReachesAContainerAtItsOwnAddressAndAtItsPublishedPort() throws Exception {
     skein(
-        "network create -d macvlan -o parent=eth0 --subnet 10.77.0.0/24 --ip-range 10.77.0.224/28 lan");
+        "network create -d macvlan -o parent=eth0 --subnet 10.77.0.0/24 --ip-range 10.77.0.224/28"
+            + " lan");
     skein(
         """
         service create -d --name neighbour --init --hostname on-the-lan --network ? -p 8010:80
@@ -61,7 +62,10 @@ abstract class LanStory extends ContainerLabStory {
         .ip(List.of("link add office up type bridge", "address add 198.51.100.1/24 dev office"));
     for (var node : List.of("m1", "w1")) {
       ip(node, "link add br1 up type bridge");
-      ip(node, "link add eth1 up master br1 type veth peer name to-%s netns %s".formatted(node, lab.outside().file()));
+      ip(
+          node,
+          "link add eth1 up master br1 type veth peer name to-%s netns %s"
+              .formatted(node, lab.outside().file()));
       lab.outside().ip(List.of("link set to-%s master office up".formatted(node)));
     }
     var setup =

@@ -39,7 +39,10 @@ class LanParentProblemsTest {
     var lan = Network.newBuilder().setId("lan");
     lan.getSpecBuilder().setName("lan").setDriver(Lans.MACVLAN).putOptions("parent", "eth0.20");
     world.change(ChangeSets.create(Kinds.NETWORK, lan.build()));
-    var task = Task.newBuilder().setId("web.1").setServiceId("web").setNodeId("a");
+    world.create(World.replicated("web", 0));
+    var task =
+        Task.newBuilder().setId("web.1").setServiceId(world.service("web").getId()).setNodeId("a");
+    task.setDesiredState(TaskState.TASK_STATE_RUNNING);
     task.getStatusBuilder().setState(TaskState.TASK_STATE_RUNNING);
     task.addAttachmentsBuilder().setNetworkId("lan");
     world.change(ChangeSets.create(task.build()));

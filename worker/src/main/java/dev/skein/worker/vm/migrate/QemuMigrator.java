@@ -3,7 +3,6 @@ package dev.skein.worker.vm.migrate;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
-import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
@@ -48,6 +47,11 @@ import org.slf4j.LoggerFactory;
 /// while nothing migrates. Thread-safe.
 public final class QemuMigrator implements VmMigrator, MigrationTracker, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(QemuMigrator.class);
+
+  /// QEMU's defaults: five rounds, with growing pauses in milliseconds.
+  private static final Map<String, Integer> ANNOUNCEMENTS =
+      Map.of("rounds", 5, "initial", 50, "step", 100, "max", 550);
+
   private static final Duration POLL = Duration.ofMillis(10);
 
   /// A node waits this long for a message that the leader has sent along with an order.
@@ -161,20 +165,11 @@ public final class QemuMigrator implements VmMigrator, MigrationTracker, AutoClo
             vm.resume();
             var target = targets.get(jobId);
             pauses.put(jobId, target == null ? Duration.ZERO : target.pause());
-            announce(taskId, vm);
+            // QEMU's own announcements came before the switch, when no frame reached a LAN.
+            vm.qmp().execute("announce-self", ANNOUNCEMENTS);
           }
           return verdict;
         });
-  }
-
-  /// QEMU's own announcements came before the switch, when no frame passed. It repeats these, and a
-  /// guest with a virtio card adds its own.
-  private void announce(String taskId, RunningVm vm) throws IOException {
-    var cards = parts.network().ownNetwork(taskId).stream().flatMap(own -> own.cards().stream());
-    if (cards.anyMatch(GuestCard::getLan)) {
-      vm.qmp()
-          .execute("announce-self", Map.of("initial", 50, "step", 100, "max", 550, "rounds", 5));
-    }
   }
 
   private void learnOrLog(String taskId, Event news, String jobId) {

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// A task's namespace answers ARP on one link, which leads to a namespace of the test.
 @Tag("root")
-class LanGateTest {
+class GateTableTest {
   private static final long PEER_MAC = 0x0200_0000_0002L;
   private static final int TASK_ADDRESS = 0xc000_0201;
 
@@ -39,7 +39,7 @@ class LanGateTest {
                   .formatted(link, Lans.LINK_GROUP, peer.file()),
               "address add 192.0.2.1/24 dev " + link));
       peer.ip(List.of("link set dev peer address 02:00:00:00:00:02 up"));
-      var gate = new LanGate();
+      var gate = GateTable.ofLans(task);
 
       gate.passUntil(kernel, task, ProcFs.uptimeMillis() + 3_600_000);
       await(() -> answers(peer));

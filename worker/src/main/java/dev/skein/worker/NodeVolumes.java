@@ -105,7 +105,12 @@ final class NodeVolumes implements AutoCloseable {
                 runtimes.machines(),
                 config.directory().resolve("restic"),
                 config.clock()),
-            new NodeCheckpoints(store, runtimes.machines().checkpoints(), freezers, config.clock()),
+            new NodeCheckpoints(
+                store,
+                runtimes.machines().checkpoints(),
+                freezers,
+                config.clock(),
+                transfers::wallTime),
             this::send,
             config.clock(),
             VolumeJobExecutor.PATIENCE);

@@ -23,6 +23,9 @@ final class SimulatedDisk {
   /// By job and name.
   final Map<String, Map<String, Copy>> staged = new TreeMap<>();
 
+  /// The ids of the jobs whose checkpoints the node has.
+  final Set<String> checkpoints = new HashSet<>();
+
   /// The jobs whose staging directories survive a power failure.
   private final Set<String> complete = new HashSet<>();
 
@@ -172,7 +175,7 @@ final class SimulatedDisk {
     var isSealed = isSealed(name, job);
     switch (step) {
       case CHECK -> {
-        if (copy == null ? job.getSnapshotsCount() == 0 : !isSealed && copy.sealedBy != null) {
+        if (copy == null ? !restores(job) : !isSealed && copy.sealedBy != null) {
           throw new IOException("volume " + name + " is missing or sealed");
         }
       }
@@ -188,6 +191,14 @@ final class SimulatedDisk {
         staged.computeIfAbsent(id, _ -> new TreeMap<>()).putIfAbsent(name, blank());
       }
       case RESTORE -> staging(job).put(name, new Copy(new Data(nodeId), 0));
+      case CHECKPOINT -> {
+        require(copy != null && copy.sealedBy == null, "job %s keeps a volume that has left", id);
+        checkpoints.add(id);
+      }
+      case REVERT -> {
+        require(checkpoints.contains(job.getCheckpointId()), "job %s lacks its checkpoint", id);
+        staging(job).put(name, new Copy(new Data(nodeId), 0));
+      }
       case COMPLETE, MARK -> complete.add(id);
       case RETIRE -> {
         if (isSealed) {
@@ -215,10 +226,17 @@ final class SimulatedDisk {
           copy.sealedBy = null;
         }
       }
-      case DISCARD -> staged.remove(id);
+      case DISCARD -> {
+        staged.remove(id);
+        checkpoints.remove(id);
+      }
       case INSPECT, BACK_UP, TIDY, SYNC -> {}
       default -> throw new IllegalStateException(step + " is no step on a volume");
     }
+  }
+
+  private static boolean restores(VolumeJob job) {
+    return job.getSnapshotsCount() > 0 || !job.getCheckpointId().isEmpty();
   }
 
   void powerOff() {

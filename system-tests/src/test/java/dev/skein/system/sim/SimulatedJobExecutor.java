@@ -35,6 +35,10 @@ final class SimulatedJobExecutor {
   /// Shorter than on a real node, so that a copy can give up while the faults last.
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
+  private static final Set<JobStep> LONG =
+      EnumSet.of(
+          JobStep.PULL, JobStep.RESTORE, JobStep.BACK_UP, JobStep.CHECKPOINT, JobStep.REVERT);
+
   private static final Set<JobStep> ON_LEASE =
       EnumSet.of(JobStep.PROMISE, JobStep.REFUSE, JobStep.RESUME, JobStep.FORGET, JobStep.DEPOSE);
 
@@ -107,7 +111,7 @@ final class SimulatedJobExecutor {
         var id = order.getJob().getId();
         var other = running.put(id, step);
         require(other == null, "job %s starts %s during %s on %s", id, step, other, worker.id());
-        var isLong = step == JobStep.PULL || step == JobStep.RESTORE || step == JobStep.BACK_UP;
+        var isLong = LONG.contains(step);
         after(isLong ? chance.millis(100, 3_000) : chance.millis(1, 50), () -> run(step, order));
       }
       case VolumeJobEffect.InterruptStep(var id) ->

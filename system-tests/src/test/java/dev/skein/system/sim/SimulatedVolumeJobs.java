@@ -3,11 +3,13 @@ package dev.skein.system.sim;
 import static dev.skein.system.sim.CommitInvariants.require;
 
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
@@ -19,7 +21,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// A user who moves, backs up and restores volumes, and the rule that one copy is the volume.
+/// A user who moves, backs up and restores volumes, takes checkpoints and returns to them, and the
+/// rule that one copy is the volume.
 final class SimulatedVolumeJobs {
   private static final String REPOSITORY = "backups";
 
@@ -54,10 +57,33 @@ final class SimulatedVolumeJobs {
           var job = new VolumeJobRules(state, cluster.now()).begin(draft(group), group);
           cluster.propose(ChangeSets.create(Kinds.VOLUME_JOB, job));
         } while (chance.in(4));
+      } else if (!groups.isEmpty() && unfinished.isEmpty() && chance.in(2)) {
+        cluster.propose(ChangeSets.create(Kinds.VOLUME_JOB, checkpointOrReturn(groups)));
       }
     } catch (Rejection refused) {
       // A user whose request is rejected does something else.
     }
+  }
+
+  private VolumeJob checkpointOrReturn(List<VolumeGroup> groups) throws Rejection {
+    var rules = new CheckpointRules(cluster.state(), cluster.now());
+    var taken =
+        cluster.state().objects(Kinds.VOLUME_JOB).values().stream()
+            .filter(job -> job.getType() == VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT)
+            .filter(job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE)
+            .filter(job -> cluster.state().node(job.getSourceNodeId()) != null)
+            .toList();
+    if (taken.isEmpty() || chance.in(3)) {
+      return rules.take(ids.next(), chance.of(groups), "", CheckpointRules.KEEP);
+    }
+    var job = chance.of(taken);
+    var checkpoint =
+        VolumeCheckpoint.newBuilder()
+            .setId(job.getId())
+            .setNodeId(job.getSourceNodeId())
+            .addAllVolumes(job.getVolumesList())
+            .addAllClaims(job.getClaimsList());
+    return rules.revert(ids.next(), checkpoint.build());
   }
 
   private VolumeJob.Builder draft(VolumeGroup group) {

@@ -393,4 +393,27 @@ final class VolumeStoryTest {
           () -> assertThat(cli.ok(jobs)).contains("standby done"));
     }
   }
+
+  @Test
+  @Order(13)
+  void postgresReturnsToACheckpointThatWasTakenUnderWrites() throws Exception {
+    try (var writer = PostgresWriter.start(sockets())) {
+      var before = writer.awaitMore();
+      assertThat(cli.ok(words("volume checkpoint pg.1 --name before")))
+          .contains("Took checkpoint", "(before) of pg");
+      var afterwards = writer.awaitMore().getLast();
+
+      var returned = cli.run(words("volume revert pg before"));
+
+      assertThat(returned.err()).contains("all that was written to pg since", "for 7 days");
+      assertThat(returned.out()).contains("Returned pg on", "The old copy stays in");
+      writer.awaitMore();
+      assertThat(writer.missing(before)).isEmpty();
+      assertThat(writer.missing(List.of(afterwards))).containsExactly(afterwards);
+    }
+    assertThat(cli.ok(words("volume checkpoints pg --format ?", "{{.Name}} {{.Replicas}}")))
+        .isEqualToIgnoringNewLines("before pg.1");
+    cli.ok(words("volume discard before"));
+    assertThat(cli.fails(words("volume revert pg"))).contains("pg has no checkpoint");
+  }
 }

@@ -153,7 +153,7 @@ final class CheckpointCommands {
 
   private static String loss(VolumeJobStatus plan, Instant now) {
     var job = plan.getJob();
-    return "a return to %s takes from %s all that was written since %s (%s ago)%s. The present data becomes an old copy on %s%s"
+    return "a return to %s undoes all that was written to %s since %s (%s ago)%s. The present data becomes an old copy on %s%s"
         .formatted(
             VolumeJobText.checkpoint(job.getCheckpointId(), job.getCheckpointName()),
             VolumeJobText.volumes(plan),

@@ -28,11 +28,15 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /// Leaves guests' disks to [GuestCheckpoints], and copies all other volumes with a [LocalRound].
+///
+/// @param clock the sweeper's, which does not jump
+/// @param wallClock the time by which files are dated
 public record NodeCheckpoints(
     VolumeStore store,
     GuestCheckpoints guests,
     Function<VolumeJob, VolumeFreezer> freezers,
-    InstantSource clock)
+    InstantSource clock,
+    InstantSource wallClock)
     implements CheckpointEngine {
   /// A container that starts or stops during the freeze spoils a try.
   private static final int TRIES = 3;
@@ -72,7 +76,7 @@ public record NodeCheckpoints(
       }
       instant = guests.take(job, directory, progress);
     } else {
-      var round = new LocalRound(volumes, job.getVolumesList(), directory, clock);
+      var round = new LocalRound(volumes, job.getVolumesList(), directory, wallClock);
       instant = round.copy(work -> freeze(job, work), progress);
     }
     var checkpoint =
@@ -143,7 +147,7 @@ public record NodeCheckpoints(
               .formatted(checkpoint.getId(), String.join(", ", checkpoint.getVolumesList())));
     }
     if (!checkpoint.getGuest()) {
-      var _ = new LocalRound(kept.directory(), names, into, clock).copy(null, progress);
+      var _ = new LocalRound(kept.directory(), names, into, wallClock).copy(null, progress);
       return;
     }
     for (var name : names) {

@@ -30,6 +30,9 @@ public record LocalRound(Path volumes, List<String> names, Path into, InstantSou
 
   private static final String WORK = ".round";
 
+  /// Clones send only their names, whose size would mislead.
+  private static final long SHOWN_BYTES_MIN = 16 << 20;
+
   /// Returns the copy's instant. Blocks, and belongs on a platform thread.
   ///
   /// @param pause null if nothing writes to the volumes
@@ -71,7 +74,12 @@ public record LocalRound(Path volumes, List<String> names, Path into, InstantSou
                 try (var in = Channels.newInputStream(down.source());
                     var out = Channels.newOutputStream(up.sink())) {
                   copy.fetch(
-                      names, in, out, bytes -> progress.accept(shown.setBytesDone(bytes).build()));
+                      names,
+                      in,
+                      out,
+                      bytes ->
+                          progress.accept(
+                              shown.setBytesDone(bytes < SHOWN_BYTES_MIN ? 0 : bytes).build()));
                 }
                 return copy;
               });

@@ -54,6 +54,10 @@ final class PageComparer implements AutoCloseable {
     return index.find(entry.getId()).stamp() == stamp(entry);
   }
 
+  boolean sendsClones() {
+    return clonesInto != null;
+  }
+
   /// The stamp of an unsettled file is valid only within its pass.
   private static long stamp(RoundEntry entry) {
     return (entry.getCtimeNanos() ^ entry.getUnsettled()) | Long.MIN_VALUE;

@@ -63,7 +63,7 @@ final class RoundPasses {
         (entry, handle, isKnown) -> {
           var isSettled = entry.getUnsettled() == 0;
           var willBeCloned = !isSettled && clones.expect(entry);
-          if ((willBeCloned && isKnown) || comparer.isSent(entry)) {
+          if ((willBeCloned && (isKnown || comparer.sendsClones())) || comparer.isSent(entry)) {
             return;
           }
           try (var file = new OpenFile(handle.path())) {

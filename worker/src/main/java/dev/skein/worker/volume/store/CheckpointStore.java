@@ -30,8 +30,8 @@ public final class CheckpointStore {
   private final Runnable changed;
   private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
-  /// Has a checkpoint's id once for each of its readers.
-  private final List<String> read = new ArrayList<>();
+  /// Has a checkpoint's id once for each thread that reads or deletes it.
+  private final List<String> held = new ArrayList<>();
 
   /// @param changed describes the node anew, and wakes the sweeper
   CheckpointStore(Path root, Runnable changed) {
@@ -110,7 +110,7 @@ public final class CheckpointStore {
   public synchronized Reading open(String id) throws IOException {
     var gone = "checkpoint %.12s has expired or was discarded".formatted(id);
     var checkpoint = find(id).orElseThrow(() -> new IOException(gone));
-    read.add(id);
+    held.add(id);
     return new Reading(checkpoint, area.resolve(id), () -> endReading(id));
   }
 
@@ -120,7 +120,7 @@ public final class CheckpointStore {
     Path directory;
     synchronized (this) {
       directory = Files.createTempDirectory(area, "scratch-");
-      read.add(String.valueOf(directory.getFileName()));
+      held.add(String.valueOf(directory.getFileName()));
     }
     Runnable end = () -> endReading(String.valueOf(directory.getFileName()));
     return new Reading(VolumeCheckpoint.getDefaultInstance(), directory, end);
@@ -132,21 +132,28 @@ public final class CheckpointStore {
   }
 
   private void endReading(String id) {
-    synchronized (this) {
-      read.remove(id);
-    }
+    release(id);
     changed.run();
+  }
+
+  private synchronized void release(String id) {
+    held.remove(id);
   }
 
   /// Deletes a checkpoint, complete or not, unless it is being read. Returns whether it is gone.
   public boolean delete(String id) throws IOException {
     synchronized (this) {
-      if (read.contains(id) || !has(id)) {
+      if (held.contains(id) || !has(id)) {
         return !has(id);
       }
       Files.deleteIfExists(description(id));
+      held.add(id);
     }
-    spares.delete(area.resolve(id));
+    try {
+      spares.delete(area.resolve(id));
+    } finally {
+      release(id);
+    }
     listeners.forEach(Runnable::run);
     changed.run();
     return true;

@@ -191,7 +191,7 @@ final class RoundLab {
     assertThat(differences(copy.volumes(), expected)).isEmpty();
   }
 
-  private static String differences(Path from, Path to) throws IOException {
+  static String differences(Path from, Path to) throws IOException {
     var options = "rsync -aHAXnci --delete --numeric-ids --modify-window=-1";
     var command = new ArrayList<>(List.of(options.split(" ")));
     // XFS also shows ACLs as attributes of its own. Any filter replaces rsync's rule for `system`.

@@ -70,6 +70,24 @@ class XfsRoundTest {
   }
 
   @Test
+  void aLocalRoundClonesAVolumeThatWouldNotFitTwice() throws Exception {
+    var lab = new RoundLab(disk, directory);
+    var table = RoundTest.fill(lab.file("table"), 40 * MIB);
+    fillDisk(20 * MIB);
+    LocalRoundTest.copiesTheFrozenInstant(lab, disk, () -> RoundTest.poke(table, MIB));
+  }
+
+  @Test
+  void aLocalRoundLeavesTheReserve() throws Exception {
+    var lab = new RoundLab(disk, directory);
+    fillDisk(-MIB);
+
+    assertThatIOException()
+        .isThrownBy(() -> LocalRoundTest.copiesTheFrozenInstant(lab, disk, () -> {}))
+        .withMessage(LocalRound.NO_ROOM);
+  }
+
+  @Test
   void theFreezeClonesTheLargeFilesThatItHasNoTimeToRead() throws Exception {
     var lab = new RoundLab(disk, directory);
     var table = RoundTest.fill(lab.file("table"), 9 * MIB);

@@ -5,7 +5,6 @@ import dev.skein.model.Lans;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.table.NetworkTable;
-import dev.skein.overlay.wiring.IpArguments;
 import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.MigrationNetwork;
 import dev.skein.overlay.wiring.NetworkDoctor;
@@ -294,7 +293,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
       throw new NetworkRejection("only virtual machines can join a LAN network without a subnet");
     }
     var fixed = attachment.getMacAddress();
-    return fixed.isEmpty() ? IpArguments.mac(attachment.getAddresses(0)) : fixed;
+    return fixed.isEmpty() ? Networks.mac(attachment.getAddresses(0)) : fixed;
   }
 
   private Network joinable(String networkId) throws NetworkRejection {

@@ -72,17 +72,12 @@ public final class Lans {
   /// The parent of an admitted LAN network on the node with this host name.
   public static Parent parent(NetworkSpec spec, String hostname) {
     var common = spec.getOptionsOrDefault(PARENT_OPTION, "");
-    return Parent.parse(spec.getOptionsOrDefault(parentOption(hostname), common));
-  }
-
-  /// The option that names the parent on the node with this host name.
-  public static String parentOption(String hostname) {
-    return PARENT_OPTION + "." + hostname;
+    return Parent.parse(spec.getOptionsOrDefault(PARENT_OPTION + "." + hostname, common));
   }
 
   /// Whether the option names the parent, on all nodes or on one.
   public static boolean isParentOption(String key) {
-    return key.equals(PARENT_OPTION) || key.startsWith(parentOption(""));
+    return key.equals(PARENT_OPTION) || key.startsWith(PARENT_OPTION + ".");
   }
 
   /// Why a node can't run tasks of an admitted LAN network, as a clause; null if it can.

@@ -6,7 +6,6 @@ import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.TaskSpec;
-import java.net.InetAddress;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -112,8 +111,10 @@ public final class Networks {
 
   /// The MAC address that follows from an IPv4 address, so that no ARP cache is ever stale.
   public static String mac(String ipv4) {
-    var bytes = InetAddress.ofLiteral(bare(ipv4)).getAddress();
-    return "02:42:" + HexFormat.ofDelimiter(":").formatHex(bytes, 0, 4);
+    var address =
+        NumericAddress.parse(bare(ipv4))
+            .orElseThrow(() -> new IllegalArgumentException("invalid address \"" + ipv4 + "\""));
+    return "02:42:" + HexFormat.ofDelimiter(":").formatHex(address.getAddress(), 0, 4);
   }
 
   /// Whether a member of a network may have this name or alias.

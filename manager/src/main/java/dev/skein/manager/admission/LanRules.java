@@ -85,18 +85,14 @@ final class LanRules {
 
   static List<String> warnings(ClusterState state, NetworkSpec spec) {
     var warnings = new ArrayList<String>();
-    var nodes = state.nodes().values().stream().map(node -> node.getDescription()).toList();
-    if (nodes.stream().allMatch(node -> Lans.lack(spec, node) != null)) {
+    if (state.nodes().values().stream()
+        .allMatch(node -> Lans.lack(spec, node.getDescription()) != null)) {
       warnings.add(
           "no node has the parent %s%s, so the network's tasks will wait: \"skein node inspect\" lists a node's interfaces"
               .formatted(
                   spec.getOptionsOrThrow(Lans.PARENT_OPTION),
                   Lans.isBridge(spec) ? " as a bridge" : ""));
     }
-    var ofNodes = nodes.stream().map(node -> Lans.parentOption(node.getHostname())).toList();
-    spec.getOptionsMap().keySet().stream()
-        .filter(key -> key.startsWith(Lans.parentOption("")) && !ofNodes.contains(key))
-        .forEach(key -> warnings.add("the option " + key + " names no node's host name"));
     for (var config : spec.getIpam().getConfigList()) {
       if (config.getIpRange().isEmpty() && Cidr.parse(config.getSubnet()).isIpv4()) {
         warnings.add(

@@ -138,12 +138,9 @@ final class LanNetworkTest extends StackWorld {
     assertThat(
             lan(
                 "odd",
-                "driver: 'lan-bridge' options { key: 'parent.c' value: 'br0' }"
-                    + " ipam { config { subnet: '10.1.0.0/24' } }"
-                    + PARENT))
+                "driver: 'lan-bridge'" + " ipam { config { subnet: '10.1.0.0/24' } }" + PARENT))
         .satisfiesExactly(
             each -> assertThat(each).startsWith("no node has the parent eth0 as a bridge"),
-            each -> assertThat(each).contains("parent.c names no node"),
             each -> assertThat(each).contains("ip-range"));
   }
 

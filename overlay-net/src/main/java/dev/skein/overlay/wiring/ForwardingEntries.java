@@ -34,7 +34,7 @@ record ForwardingEntries(Set<String> neighbours, Set<String> fdb) {
                   address ->
                       IpArguments.family(address).equals(IpArguments.family(node.dataAddress())));
       if (peer.isPresent() && !endpoint.getNodeId().equals(node.nodeId())) {
-        var mac = IpArguments.mac(endpoint.getAddresses(0));
+        var mac = Networks.mac(endpoint.getAddresses(0));
         var vni = Underlay.vni(overlay.network(), peer.get());
         var to = encrypted ? WireGuard.inside(peer.get()) : peer.get().getHostAddress();
         wanted.fdb.add(TO_NODE.formatted(mac, link, to, vni));

@@ -43,11 +43,6 @@ public final class IpArguments {
         .orElseThrow(() -> new IllegalArgumentException("invalid address \"" + text + "\""));
   }
 
-  /// An endpoint's MAC address follows from its IPv4 address, so no ARP cache is ever stale.
-  public static String mac(String ipv4) {
-    return "02:42:" + HexFormat.ofDelimiter(":").formatHex(address(ipv4).getAddress(), 0, 4);
-  }
-
   public static String family(InetAddress address) {
     return address instanceof Inet4Address ? "ip" : "ip6";
   }

@@ -74,15 +74,15 @@ record MigrationTunnel(String link, Guest.Relay end) {
     namespace.bridge(
         List.of(
             "fdb replace %s dev %s dst %s vni %d self permanent"
-                .formatted(IpArguments.mac(far), tunnel, peer().getHostAddress(), vni() ^ 1)));
+                .formatted(Networks.mac(far), tunnel, peer().getHostAddress(), vni() ^ 1)));
     namespace.disableIpv6(link);
     var guest =
         Networks.bare(GuestLinks.routed(sandbox.record().getGuest()).getFirst().getAddresses(0));
     namespace.ip(
         List.of(
             "address replace %s peer %s dev %s".formatted(own, far, link),
-            "link set %s address %s up".formatted(link, IpArguments.mac(own)),
-            "neigh replace %s lladdr %s dev %s".formatted(far, IpArguments.mac(far), link),
+            "link set %s address %s up".formatted(link, Networks.mac(own)),
+            "neigh replace %s lladdr %s dev %s".formatted(far, Networks.mac(far), link),
             link.equals(NEXT)
                 ? "route replace %s via %s table %d".formatted(guest, far, GuestNftRules.TO_GUEST)
                 : "route replace default via %s table %d".formatted(far, GuestNftRules.RELAYED)));

@@ -122,7 +122,7 @@ final class NetworkSegment {
       if (!links.containsKey(port)) {
         var mac =
             link.getMacAddress().isEmpty()
-                ? IpArguments.mac(link.getAddresses(0))
+                ? Networks.mac(link.getAddresses(0))
                 : link.getMacAddress();
         task.addVeth(inner, mac, mtu(), port, namespace);
         links.put(port, DOWN);

@@ -4,6 +4,7 @@ import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NetworkChanges;
 import dev.skein.model.Cidr;
+import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
@@ -138,7 +139,7 @@ public final class Uplinks {
     try (var host = new Netlink(node.host());
         var task = new Netlink(sandbox.namespace())) {
       if (!task.has(inner)) {
-        host.addVeth(outer, IpArguments.mac(GATEWAY), mtu, inner, sandbox.namespace());
+        host.addVeth(outer, Networks.mac(GATEWAY), mtu, inner, sandbox.namespace());
       }
       task.address(inner, address, 32);
       sandbox.namespace().disableIpv6(inner);

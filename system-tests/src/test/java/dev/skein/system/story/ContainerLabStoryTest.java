@@ -74,6 +74,11 @@ final class ContainerLabStoryTest {
   @Order(1)
   final class Lan extends LanStory {}
 
+  @Nested
+  @Order(1)
+  @ReleaseOnly(cheaper = {"LanNetworkTest", "StackExporterTest"})
+  final class LanProject extends LanProjectStory {}
+
   /// Late, because its worker joins again as a new node.
   @Nested
   @Order(2)

@@ -229,6 +229,7 @@ public final class Vms {
   /// The hardware that an image's labels name. Throws [IllegalArgumentException] for an invalid
   /// one.
   public static VmSpec ofLabels(Map<String, String> labels) {
+    // These labels are no hardware, but are refused in the same places.
     var _ = ImageIdentity.of(labels);
     var spec = VmSpec.newBuilder();
     labels.forEach(

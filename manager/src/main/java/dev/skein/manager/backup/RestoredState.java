@@ -23,6 +23,7 @@ import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
@@ -196,7 +197,9 @@ public final class RestoredState {
     var source = renamed.apply(job.getSourceNodeId());
     var kept = job.toBuilder().setSourceNodeId(source).setTargetNodeId(target).build();
     var isOfDropped = dropsNodes && kept.equals(job);
-    if (!target.isEmpty() && (VolumeJobs.isBeforeSwitch(job) || isOfDropped)) {
+    // Undoing a checkpoint would delete it, although the lost swarm may have completed it.
+    if (job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
+        && (VolumeJobs.isBeforeSwitch(job) || isOfDropped)) {
       return ChangeSets.remove(Kinds.VOLUME_JOB, job.getId());
     }
     return ChangeSets.update(

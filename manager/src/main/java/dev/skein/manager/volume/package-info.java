@@ -28,6 +28,9 @@
 /// 4. A move to the standby's node takes the copy too. Each job that moves or replaces the volumes
 ///    ends their standbys in SWITCHING, so no failover can undo it.
 ///
+/// A checkpoint is a job with only a source, and a return to it is a restore with `checkpoint_id`.
+/// `CheckpointRules` makes both. Only the nodes' inventories list checkpoints.
+///
 /// The history of backups is their finished jobs (`VolumeBackupStates`). A restore reads the
 /// snapshots from the repository, because the state may be older than they are.
 @NullMarked

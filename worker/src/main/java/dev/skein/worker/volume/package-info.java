@@ -11,6 +11,7 @@
 ///    `round`, `freeze` stops the owner's tasks for the round's instant, and `standby` computes and
 ///    applies the changes. A move or a failover displaces the rounds, and takes the copy only when
 ///    it switches. `lease` keeps the former owner from serving after a failover.
+/// 5. `checkpoint` fills the `CheckpointStore`, and a restore's staging directory from it.
 @NullMarked
 package dev.skein.worker.volume;
 

@@ -72,7 +72,8 @@ public final class HostProblems {
     var cause = disks.stream().map(disk -> text(node, disk)).collect(Collectors.joining(" "));
     var repair =
         ("On %s, \"du -x %s -d2 %s | sort -h | tail\" shows what uses it. Run \"skein image prune"
-                + " --all\" there, or enlarge the disk.")
+             + " --all\" there, discard what \"skein volume checkpoints\" lists, or enlarge the"
+             + " disk.")
             .formatted(node, worst.getInodes() ? "--inodes" : "-h", worst.getPath());
     var problem = Problems.degraded(PROBLEM_TYPE_DISK_FILLING, "node", node, cause, repair);
     if (disks.stream().anyMatch(FillingDisk::getFull)) {

@@ -33,6 +33,7 @@ import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.Kinds;
@@ -324,6 +325,13 @@ class VolumeJobPlannerTest {
     assertThat(restoredOn("a"))
         .map(job -> job.getPhase() + " " + job.getTargetNodeId())
         .containsExactly("VOLUME_JOB_PHASE_SWITCHING manager");
+  }
+
+  @Test
+  void aRestoredSwarmDoesNotUndoACheckpointThatMayBeComplete() throws Exception {
+    begin(draft("checkpoint", VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT, ""), "z");
+
+    assertThat(restoredOn("z")).isEmpty();
   }
 
   private List<VolumeJob> restoredOn(String hostname) throws IOException {

@@ -52,13 +52,9 @@ public final class RoundSender {
   /// @param readBudget how many bytes of large files a freeze reads although it could clone them
   /// @param incoming the receiver's directory for new files, if it is on the same file system
   record Limits(Duration settling, long readBudget, @Nullable Path incoming) {
-    Limits(Duration settling, long readBudget) {
-      this(settling, readBudget, null);
-    }
-
     static Limits standard() {
       var cores = Math.min(Runtime.getRuntime().availableProcessors(), READING_CORES_MAX);
-      return new Limits(FileStatus.SETTLED, cores * READ_BYTES_PER_CORE);
+      return new Limits(FileStatus.SETTLED, cores * READ_BYTES_PER_CORE, null);
     }
   }
 

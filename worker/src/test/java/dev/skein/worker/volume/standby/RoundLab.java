@@ -77,7 +77,8 @@ final class RoundLab {
 
   void fetch() throws Exception {
     var sender =
-        new RoundSender(volumes, NAMES, spool, clock, new RoundSender.Limits(settling, readBudget));
+        new RoundSender(
+            volumes, NAMES, spool, clock, new RoundSender.Limits(settling, readBudget, null));
     RoundSender.Pause pause =
         work -> {
           beforeFreeze.run();

@@ -58,7 +58,7 @@ case $command in
       [ "$command" != __resident ] || become_resident
       ask_resident "$@"
     fi
-    case $command in stack | image | cp)
+    case $command in stack | image | cp | vm)
       cache=${client_cache%.aot}-stack.aot jars=$all_jars flags="$flags $stack_flags"
       # Without a locale, as in CI, Java finds no file and reads no variable with a character beyond ASCII.
       # On a Mac it always does, and Perl would complain of a locale that older releases lack.

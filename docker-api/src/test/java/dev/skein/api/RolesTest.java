@@ -120,6 +120,7 @@ class RolesTest {
       container.inspect   | 403 403     200/404 404 | $TASK
       copy.create         | 403 403     201/404 201 | | {"Task": "$S_web", "Path": "/"}
       copy.create         | 403 403     201/403 201 | | {"Volume": "$S_data", "Path": "/"}
+      copy.create         | 403 403     400/404 400 | | {"Task": "$S_web", "Export": {"Replica": "$S_web"}}
       copy.create         | 403 403     403     404 | | {"Volume": "$S_web.1.anonymous-0123456789ab", "Path": "/"}
       container.exec      | 403 403     201     404 | $TASK | {"Cmd": ["sh"]}
       exec.start          | 403 403     400/404 400 | $EXEC | {"Detach": true}

@@ -12,6 +12,7 @@ import dev.skein.cli.command.cluster.ClusterCommands;
 import dev.skein.cli.command.config.ConfigCommands;
 import dev.skein.cli.command.context.ContextCommands;
 import dev.skein.cli.command.copy.CopyCommand;
+import dev.skein.cli.command.copy.VmExportCommand;
 import dev.skein.cli.command.dashboard.DashboardCommand;
 import dev.skein.cli.command.doctor.DoctorCommand;
 import dev.skein.cli.command.doctor.SupportBundleCommand;
@@ -59,6 +60,7 @@ final class CommandTree {
         new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
         new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
         new Entry("task", "Inspect and migrate tasks", TaskInspectCommand::group),
+        new Entry("vm", "Export virtual machines", VmExportCommand::group),
         new Entry("image", "Manage the images of this node", ImageCommands::group),
         new Entry("alert", "Show problems, and manage notifications", AlertCommands::group),
         new Entry("user", "Manage users and their roles", UserCommands::group),

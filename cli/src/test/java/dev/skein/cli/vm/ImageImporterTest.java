@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.TextFormat;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.image.BuildProgress;
@@ -13,7 +14,10 @@ import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.ImageImport;
 import dev.skein.host.oci.PackedImage;
 import dev.skein.model.ImageName;
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.VmExport;
 import dev.skein.testcluster.Ova;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -32,6 +36,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Imports what the real qemu-img and tar have made, and reads the layers with them again.
 class ImageImporterTest {
@@ -164,6 +170,68 @@ class ImageImporterTest {
   private Path ova() throws IOException {
     convert("qcow2", "disk.qcow2");
     return Ova.of(files.resolve("disk.qcow2"), Ova.Controller.SCSI, 256, files);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "VIRTIO, VIRTIO, UEFI", "SATA, E1000E, UEFI", "IDE, PCNET, BIOS",
+    "SCSI, E1000, BIOS", "SAS, VMXNET3, BIOS", "PVSCSI, VMXNET3, BIOS"
+  })
+  void anExportedOvaIsReadBackAndQemuTakesItsCommand(String bus, String card, String firmware)
+      throws IOException {
+    convert("vmdk -o subformat=streamOptimized", "disk.vmdk");
+    sh("qemu-img create -q -f vmdk -o subformat=streamOptimized empty.vmdk 1G");
+    var uuid = "01234567-89ab-cdef-0123-456789abcdef";
+    var text =
+        """
+        name: "erp.1"
+        hardware {
+          cpus: 3 memory_bytes: 100663296 tpm: %5$s secure_boot: %5$s machine_type: "pc-%6$s-7.2"
+          disk_bus: DISK_BUS_%1$s network_card: NETWORK_CARD_%2$s firmware: FIRMWARE_%3$s
+        }
+        identity {
+          uuid: "%4$s" plugged: [0, 1] slots { key: "card0" value: 3 }
+          cards { mac_address: "02:00:00:00:00:01" } cards { mac_address: "02:00:00:00:00:02" }
+        }
+        """
+            .formatted(
+                bus,
+                card,
+                firmware,
+                uuid,
+                firmware.equals("UEFI"),
+                bus.equals("IDE") ? "i440fx" : "q35");
+    var export = TextFormat.parse(text, VmExport.class).toBuilder();
+    var stream = new ByteArrayOutputStream();
+    for (var file : List.of("disk.vmdk", "empty.vmdk", "disk.vmdk")) {
+      export
+          .addDisksBuilder()
+          .setName("it's, a disk")
+          .setCapacityBytes(file.equals("disk.vmdk") ? 4 << 20 : 1 << 30)
+          .setFileBytes(Files.copy(files.resolve(file), stream));
+    }
+    var ova = files.resolve("it's mine.ova");
+    try (var out = Files.newOutputStream(ova)) {
+      new OvaWriter(export.build()).write(new ByteArrayInputStream(stream.toByteArray()), out);
+    }
+
+    imported("it's mine.ova");
+    assertHasTheDisk();
+    sh("tar -xOf layer2 disks/02.qcow2 >got; qemu-img compare -f qcow2 -F raw got disk.raw");
+    var labels = new HashMap<>(Vms.labels(export.getHardware()));
+    labels.put("dev.skein.vm.uuid", uuid);
+    labels.put("dev.skein.vm.mac-addresses", "02:00:00:00:00:01,02:00:00:00:00:02");
+    labels.forEach(
+        (key, value) -> assertThat(config).contains("\"%s\":\"%s\"".formatted(key, value)));
+    assertThat(printed.toString(UTF_8)).doesNotContain("manifest", "replaced");
+    assertThat(sh("tar -tf it*.ova")).startsWith("erp_1.ovf\nerp_1-disk1.vmdk\n");
+
+    var commands = String.join("\n", BootCommands.of(export.build(), ova.toString(), true));
+    sh(commands.replace("kvm:tcg", "tcg") + " -S -display none -monitor stdio <<END\nquit\nEND");
+
+    var cut = new ByteArrayInputStream(stream.toByteArray(), 0, stream.size() - 1);
+    assertThatThrownBy(() -> new OvaWriter(export.build()).write(cut, new ByteArrayOutputStream()))
+        .hasMessageContaining("broken off");
   }
 
   @Test

@@ -276,8 +276,13 @@ final class AuditEntry {
   }
 
   private void copied(CopyRequest copy) {
-    target(copy.getTask().isEmpty() ? "volume:" + copy.getVolume() : copy.getTask());
-    detail(copy.getInward() ? "CopyTo" : "CopyFrom", copy.getPath());
+    if (copy.hasExport()) {
+      target(copy.getExport().getReplica());
+      detail("Export", copy.getExport().getVmdk() ? "ova" : "qcow2");
+    } else {
+      target(copy.getTask().isEmpty() ? "volume:" + copy.getVolume() : copy.getTask());
+      detail(copy.getInward() ? "CopyTo" : "CopyFrom", copy.getPath());
+    }
     detail("Node", copy.getNodeName());
   }
 

@@ -103,8 +103,8 @@ public final class ArchiveWriter {
                     new ByteArrayInputStream(tail))));
   }
 
-  /// A size of 8 GiB or more is written in binary, as GNU tar does.
-  static byte[] header(String name, byte type, int owner, long size) throws IOException {
+  /// Returns an entry's header. A size of 8 GiB or more is written in binary, as GNU tar does.
+  public static byte[] header(String name, byte type, int owner, long size) throws IOException {
     var entry = entry(name, type, type == TarConstants.LF_DIR ? 0755 : 0444);
     entry.setIds(owner, owner);
     entry.setSize(size);

@@ -8,20 +8,29 @@ import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.local.BlockingCalls;
+import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.vm.VmRuntime;
 import dev.skein.worker.volume.store.VolumeFileAccess;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.NoSuchFileException;
+import java.util.Collection;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/// The node's end of `skein cp`: a session whose input or output is a tar archive.
+/// The node's end of `skein cp`: a session whose input or output is a tar archive. It also carries
+/// the export of a VM.
 final class CopySession extends InputStream implements ProcessSession {
   /// A client may pass on the output of a slow program.
   private static final int SILENT_MINUTES_MAX = 10;
 
+  private static final int EXPORT_PART_BYTES = 64 << 10;
+
   private final NodeContainers containers;
+  private final Collection<TaskRuntime> runtimes;
   private final CopyRequest request;
 
   /// An empty part marks the end.
@@ -30,14 +39,19 @@ final class CopySession extends InputStream implements ProcessSession {
   private InputStream part = InputStream.nullInputStream();
   private boolean ended;
 
-  CopySession(NodeContainers containers, CopyRequest request) {
+  CopySession(NodeContainers containers, Collection<TaskRuntime> runtimes, CopyRequest request) {
+    this.runtimes = runtimes;
     this.containers = containers;
     this.request = request;
   }
 
   @Override
   public int carry(BlockingCalls.Sink<ExecOutput> sink) throws Exception {
-    if (request.getTask().isEmpty()) {
+    if (request.hasExport()) {
+      var vms = runtimes.stream().filter(VmRuntime.class::isInstance).map(VmRuntime.class::cast);
+      var out = new BufferedOutputStream(output(sink), EXPORT_PART_BYTES);
+      vms.findAny().orElseThrow().export(request.getExport(), out);
+    } else if (request.getTask().isEmpty()) {
       new VolumeFileAccess(containers.runtime().volumes()).run(request, tree -> copy(tree, sink));
     } else {
       new DockerCpService(containers).inside(request.getTask(), (_, tree) -> copy(tree, sink));
@@ -51,9 +65,7 @@ final class CopySession extends InputStream implements ProcessSession {
       new TarUnpacker(tree, path, null, true).copy(this, request.getSourceName());
       return;
     }
-    var out =
-        new DockerCpService.Outgoing(
-            it -> sink.send(ExecOutput.newBuilder().setStdout(it.getData()).build()));
+    var out = output(sink);
     try {
       if (request.getTask().isEmpty()) {
         TarPacker.packAll(tree, path, out);
@@ -63,6 +75,11 @@ final class CopySession extends InputStream implements ProcessSession {
     } catch (NoSuchFileException e) {
       throw new IOException("no such file or directory: " + path, e);
     }
+  }
+
+  private static OutputStream output(BlockingCalls.Sink<ExecOutput> sink) {
+    return new DockerCpService.Outgoing(
+        it -> sink.send(ExecOutput.newBuilder().setStdout(it.getData()).build()));
   }
 
   private InputStream filled() throws IOException {

@@ -83,7 +83,7 @@ final class ExecService extends ExecGrpc.ExecImplBase {
       return new AttachSession(containers, run);
     }
     if (run.hasCopy()) {
-      return new CopySession(containers, run.getCopy());
+      return new CopySession(containers, runtimes, run.getCopy());
     }
     var runtime = TaskRuntime.holding(runtimes, run.getTarget());
     var console = run.getConfig().getConsole();

@@ -48,7 +48,8 @@ final class DiskVolumes {
   synchronized void whileClosed(List<String> volumes, DiskSnapshot.Work work)
       throws IOException, InterruptedException {
     if (volumes.stream().anyMatch(opened::containsKey)) {
-      throw new IOException("the machine is starting or stopping: try again later");
+      throw new IOException(
+          "a machine has just opened the disks, or not yet closed them: try again later");
     }
     work.run();
   }

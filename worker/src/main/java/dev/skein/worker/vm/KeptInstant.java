@@ -35,6 +35,11 @@ record KeptInstant(Path data) {
   private static final String DISKS = ".disks";
   private static final String SNAPSHOT = "snapshot";
 
+  /// The instant of one volume in a checkpoint's directory.
+  static KeptInstant of(Path directory, String volume) {
+    return new KeptInstant(directory.resolve(volume).resolve("_data"));
+  }
+
   static boolean isLayer(String file) {
     return file.matches("disk[0-9]{1,2}\\.qcow2");
   }

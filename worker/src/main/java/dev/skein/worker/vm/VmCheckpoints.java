@@ -60,19 +60,20 @@ public final class VmCheckpoints implements GuestCheckpoints {
   }
 
   /// Returns the VM that runs on one of the volumes, or null.
-  @Nullable RunningVm runner(Collection<String> names) {
+  private @Nullable RunningVm runner(Collection<String> names) {
     return vms.values().stream()
         .filter(vm -> vm.runs() && vm.disks().stream().anyMatch(it -> names.contains(it.volume())))
         .findAny()
         .orElse(null);
   }
 
-  VmDiskFiles.Place place(String volume) throws IOException {
+  private VmDiskFiles.Place place(String volume) throws IOException {
     return new VmDiskFiles.Place(volume, store.directory().resolve(volume).resolve("_data"));
   }
 
   /// The names of the disks' files in a place.
-  static List<String> files(VmDiskFiles.Place place, @Nullable RunningVm vm) throws IOException {
+  private static List<String> files(VmDiskFiles.Place place, @Nullable RunningVm vm)
+      throws IOException {
     var names =
         vm == null
             ? FileTree.list(place.directory()).stream().map(it -> it.getFileName().toString())
@@ -112,6 +113,10 @@ public final class VmCheckpoints implements GuestCheckpoints {
     }
   }
 
+  boolean isOpen(String tag) {
+    return open.contains(tag);
+  }
+
   /// Protects the snapshots that it takes until it is closed.
   final class Attempt implements AutoCloseable {
     final String tag = Long.toString(tags.incrementAndGet());
@@ -134,7 +139,7 @@ public final class VmCheckpoints implements GuestCheckpoints {
       guest = vm;
       var parts = new ArrayList<DiskSnapshot.Part>();
       for (var place : places) {
-        var kept = new KeptInstant(directory.resolve(place.volume()).resolve("_data"));
+        var kept = KeptInstant.of(directory, place.volume());
         parts.add(new DiskSnapshot.Part(place, files(place, vm), kept));
       }
       var names = places.stream().map(VmDiskFiles.Place::volume).toList();

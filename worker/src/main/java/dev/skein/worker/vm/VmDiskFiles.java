@@ -113,7 +113,7 @@ final class VmDiskFiles implements AutoCloseable {
     replace(place, PINS, file -> Files.writeString(file, new Gson().toJson(pins) + "\n"));
   }
 
-  private static String layerFile(int index) {
+  static String layerFile(int index) {
     return "disk" + index + ".qcow2";
   }
 

@@ -14,6 +14,7 @@ import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.VmExportRequest;
 import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSupport;
 import dev.skein.worker.runtime.CommandResult;
@@ -36,6 +37,7 @@ import dev.skein.worker.vm.guest.CloudInitDisk;
 import dev.skein.worker.volume.store.DiscardedDisks;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -92,11 +94,21 @@ public final class VmRuntime implements TaskRuntime {
     store = containers.volumes();
     volumes = new DiskVolumes(store);
     checkpoints = new VmCheckpoints(vms, store, volumes, clock);
-    images = new VmImages(containers, id -> !Files.notExists(directory(id).path()));
+    images =
+        new VmImages(
+            containers, id -> !Files.notExists(directory(id).path()) || checkpoints.isOpen(id));
   }
 
   public VmCheckpoints checkpoints() {
     return checkpoints;
+  }
+
+  /// Writes the stream of an export. See [VmExporter].
+  public void export(VmExportRequest request, OutputStream out)
+      throws IOException, InterruptedException, RuntimeRejection {
+    var id = request.getSource().getTaskId();
+    new VmExporter(store, images, checkpoints, request)
+        .run(runs(id) ? vm(id) : null, directory(id).layers(), out);
   }
 
   /// Sets whether VMs may run without KVM.

@@ -7,19 +7,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonParser;
+import com.google.protobuf.TextFormat;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
 import dev.skein.host.process.Signal;
+import dev.skein.proto.v1.VmExport;
+import dev.skein.proto.v1.VmExportRequest;
 import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.vm.guest.ThawGuard;
 import dev.skein.worker.volume.store.VolumeStore;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
@@ -42,7 +48,9 @@ class VmCheckpointsTest {
   @BeforeAll
   static void open() throws Exception {
     lab = new VmLab();
-    image = lab.image(HALT);
+    var disk = VmLab.disk(HALT);
+    disk[(int) MIB / 2] = 9;
+    image = lab.image(disk);
   }
 
   @AfterAll
@@ -93,7 +101,14 @@ class VmCheckpointsTest {
       Files.createDirectories(directory.resolve(volume).resolve("_data"));
     }
     lab.runtime().checkpoints().take(job, directory, _ -> {});
-    store().checkpoints().complete(VolumeCheckpoint.newBuilder().setId(id).build());
+    store()
+        .checkpoints()
+        .complete(
+            VolumeCheckpoint.newBuilder()
+                .setId(id)
+                .setGuest(true)
+                .addAllVolumes(job.getVolumesList())
+                .build());
   }
 
   private static Path extract(String id, String volume, Path target) throws Exception {
@@ -166,6 +181,53 @@ class VmCheckpointsTest {
     assertThat(raw.resolveSibling("note")).hasContent("before");
     boot(name, 8 * MIB, "2");
     powerOff(name);
+  }
+
+  /// Returns the exported disks as raw files.
+  private List<Path> export(String source, boolean vmdk) throws Exception {
+    var text = "vmdk: %s source { name: 'x.1' image: '%s' %s }".formatted(vmdk, image, source);
+    var out = new ByteArrayOutputStream();
+    lab.runtime().export(TextFormat.parse(text, VmExportRequest.class), out);
+    var in = new ByteArrayInputStream(out.toByteArray());
+    var export = VmExport.getDefaultInstance();
+    while (export.getDisksCount() == 0) {
+      export = VmExport.parseDelimitedFrom(in);
+    }
+    assertThat(export.getIdentity().getUuid()).isNotEmpty();
+    var disks = new ArrayList<Path>();
+    for (var disk : export.getDisksList()) {
+      var file = Files.write(scratch.resolve("file"), in.readNBytes((int) disk.getFileBytes()));
+      disks.add(Files.createTempFile(scratch, "", ""));
+      var format = vmdk ? "-fvmdk" : "-fqcow2";
+      Programs.output("qemu-img", "convert", format, file + "", disks.getLast() + "");
+      assertThat(disks.getLast()).hasSize(disk.getCapacityBytes());
+    }
+    // Only the image has these bytes.
+    assertThat(byteAt(disks.getFirst(), MIB / 2)).isEqualTo(9);
+    assertThat(in).isEmpty();
+    assertThat(store().directory().resolve(".incoming")).isEmptyDirectory();
+    return disks;
+  }
+
+  @Test
+  void anExportHasOneInstantOfARunningOrStoppedGuestOrOfACheckpoint() throws Exception {
+    var vm = boot("out", 0, "1");
+    var mounts = volume("out-root", "/", 0) + volume("out-data", "/dev/d", 0);
+    write(vm, "data0", "-P 1 0 4k");
+    take("out", "out");
+    write(vm, "data0", "-P 2 0 4k");
+    assertThat(byteAt(export(mounts + "task_id: 'out'", true).get(1), 0)).isEqualTo(2);
+    ContainerLab.await(() -> !snapshots("out-root").contains("export"));
+    assertThat(byteAt(export(mounts + "checkpoint_id: 'out'", true).get(1), 0)).isEqualTo(1);
+    assertThatThrownBy(() -> export(mounts + "task_id: 'out'", false))
+        .hasMessageContaining("has 2 disks");
+    powerOff("out");
+    assertThat(byteAt(export(mounts, true).get(1), 0)).isEqualTo(2);
+
+    lab.run(task("unkept", image, "", ""));
+    lab.awaitLine("unkept", "1");
+    assertThat(byteAt(export("task_id: 'unkept'", false).getFirst(), 512)).isEqualTo(1);
+    powerOff("unkept");
   }
 
   @Test

@@ -99,7 +99,7 @@ public final class CopyCommand {
       NativeCrypto.use();
     }
     var copy = client.post("/skein/v1/copies", request.build(), CreatedCopy.getDefaultInstance());
-    var transfer = new CopyTransfer(context, client, copy);
+    var transfer = new CopyTransfer(context, client, copy, "the copy with node %s is incomplete");
     try (var root = PathHandle.clientsRoot()) {
       var tree = new ConfinedTree(root);
       if (to != null) {

@@ -18,7 +18,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// Carries the archive of one `skein cp`, shows its progress, and ends it when the node stalls.
+/// Carries the archive of one `skein cp` or export, shows its progress, and ends it when the node
+/// stalls.
 final class CopyTransfer {
   private static final int STALL_SECONDS = 60;
   private static final long LOOK_NANOS = 250_000_000;
@@ -32,6 +33,7 @@ final class CopyTransfer {
   private final CommandContext context;
   private final EngineClient client;
   private final CreatedCopy copy;
+  private final String failed;
   private final AtomicLong bytes = new AtomicLong();
 
   /// The first cause of a failure. Later ones only follow from it.
@@ -42,7 +44,9 @@ final class CopyTransfer {
 
   private volatile boolean over;
 
-  CopyTransfer(CommandContext context, EngineClient client, CreatedCopy copy) {
+  /// @param failed begins the message of a failure, with `%s` for the node
+  CopyTransfer(CommandContext context, EngineClient client, CreatedCopy copy, String failed) {
+    this.failed = failed;
     this.context = context;
     this.client = client;
     this.copy = copy;
@@ -105,9 +109,7 @@ final class CopyTransfer {
     }
     if (!failure.get().isEmpty()) {
       throw new FailureException(
-          UserText.oneLine(
-              "the copy with node %s is incomplete: %s"
-                  .formatted(copy.getNodeName(), failure.get())));
+          UserText.oneLine(failed.formatted(copy.getNodeName()) + ": " + failure.get()));
     }
   }
 

@@ -1,4 +1,4 @@
-/// `skein cp`.
+/// `skein cp` and `skein vm export`.
 @NullMarked
 package dev.skein.cli.command.copy;
 

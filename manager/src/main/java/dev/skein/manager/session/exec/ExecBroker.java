@@ -109,7 +109,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
     Rejection.requireRole(UserRole.USER_ROLE_DEPLOYER);
     var now = state.get();
     var found = request.toBuilder();
-    if (request.getTask().isEmpty()) {
+    if (request.getTask().isEmpty() || request.hasExport()) {
       found = volumes.locate(now, Principals.CURRENT.get(), request).toBuilder();
     } else {
       var task = target(ExecRun.newBuilder().setTarget(request.getTask()).build());

@@ -30,6 +30,9 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
   @Override
   public CopyRequest locate(ClusterState state, Principal principal, CopyRequest request)
       throws Rejection, InterruptedException {
+    if (request.hasExport()) {
+      return new VmExportLocator(state, principal, questions).locate(request.getExport());
+    }
     var name = request.getVolume();
     if (!Mounts.isName(name)) {
       throw Rejection.invalid("invalid volume name '%s'", name);

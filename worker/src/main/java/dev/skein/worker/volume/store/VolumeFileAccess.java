@@ -63,12 +63,23 @@ public record VolumeFileAccess(VolumeStore store) {
     }
   }
 
-  /// The directory to work in.
-  private Path begin(String name, Path data, boolean writes) throws IOException {
+  /// Throws if a job has the volume, or it is not this node's any more.
+  public void requireReadable(String name) throws IOException {
     var keeper = store.guard().keeper(name);
     if (!keeper.isEmpty()) {
       throw new IOException("volume %s can't be copied now: %s".formatted(name, keeper));
     }
+  }
+
+  /// Makes a private directory on the volumes' file system, which the next daemon deletes.
+  public Path temporaryDirectory() throws IOException {
+    var parent = Files.createDirectories(store.directory().resolve(INCOMING));
+    return Files.createTempDirectory(parent, "copy");
+  }
+
+  /// The directory to work in.
+  private Path begin(String name, Path data, boolean writes) throws IOException {
+    requireReadable(name);
     if (!writes || store.exists(name)) {
       if (store.get(name).getOptionsCount() > 0) {
         throw new IOException(
@@ -83,9 +94,7 @@ public record VolumeFileAccess(VolumeStore store) {
       }
     }
     store.requireDisk("volume " + name + " is not filled");
-    var place =
-        Files.createTempDirectory(
-            Files.createDirectories(store.directory().resolve(INCOMING)), "copy");
+    var place = temporaryDirectory();
     Files.setPosixFilePermissions(place, PosixFilePermissions.fromString("rwxr-xr-x"));
     store.guard().filling.put(name, place);
     return place;

@@ -31,6 +31,11 @@ public final class Ova {
   /// `machine.ovf`, `machine.mf` and `machine.vmdk` stay beside it.
   public static Path of(Path qcow2, Controller controller, int memoryMib, Path directory)
       throws IOException {
+    return of(qcow2, descriptor(controller, memoryMib), directory);
+  }
+
+  /// The same with another [#descriptor].
+  public static Path of(Path qcow2, String descriptor, Path directory) throws IOException {
     run(
         directory,
         "qemu-img",
@@ -43,7 +48,7 @@ public final class Ova {
         "subformat=streamOptimized",
         qcow2.toAbsolutePath().toString(),
         "machine.vmdk");
-    Files.writeString(directory.resolve("machine.ovf"), descriptor(controller, memoryMib));
+    Files.writeString(directory.resolve("machine.ovf"), descriptor);
     var manifest = new StringBuilder();
     for (var name : List.of("machine.ovf", "machine.vmdk")) {
       manifest.append(

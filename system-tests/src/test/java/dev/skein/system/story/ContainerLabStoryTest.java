@@ -48,6 +48,11 @@ final class ContainerLabStoryTest {
 
   @Nested
   @Order(1)
+  @ReleaseOnly(cheaper = {"QemuSlotsTest", "LanAsRootTest", "VmCheckpointsTest"})
+  final class OldServer extends OldServerStory {}
+
+  @Nested
+  @Order(1)
   final class SilentGuest extends SilentGuestStory {}
 
   @Nested

@@ -15,7 +15,9 @@ public enum Guest {
   /// Debian's signed shim, GRUB and kernel. It prints `guest: SecureBoot=N` and powers off.
   SIGNED("build-signed"),
   /// Debian 12 with cloud-init, the guest agent and sshd. Its first build takes minutes.
-  DEBIAN("build-debian");
+  DEBIAN("build-debian"),
+  /// Debian 12 as a server from VMware, with a static address and without cloud-init.
+  SERVER("build-server");
 
   private final String script;
 

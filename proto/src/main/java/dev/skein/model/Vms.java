@@ -243,6 +243,8 @@ public final class Vms {
             case LABEL + "disk-bus" -> spec.setDiskBus(named(what, value, DiskBus.values()));
             case LABEL + "network-card" ->
                 spec.setNetworkCard(named(what, value, NetworkCard.values()));
+            case LABEL + "card-names" ->
+                spec.setCardNames(String.join(",", CardName.split(what, value)));
             case LABEL + "tpm" -> spec.setTpm(isTrue(what, value));
             case LABEL + "secure-boot" -> spec.setSecureBoot(isTrue(what, value));
             default -> {}
@@ -259,9 +261,10 @@ public final class Vms {
     labels.put(LABEL + "firmware", name(spec.getFirmware()));
     labels.put(LABEL + "disk-bus", name(spec.getDiskBus()));
     labels.put(LABEL + "network-card", name(spec.getNetworkCard()));
+    labels.put(LABEL + "card-names", spec.getCardNames());
     labels.put(LABEL + "tpm", Boolean.toString(spec.getTpm()));
     labels.put(LABEL + "secure-boot", Boolean.toString(spec.getSecureBoot()));
-    labels.values().removeAll(List.of("0", "unspecified", "false"));
+    labels.values().removeAll(List.of("", "0", "unspecified", "false"));
     return labels;
   }
 

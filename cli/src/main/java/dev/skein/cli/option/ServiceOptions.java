@@ -517,6 +517,9 @@ public final class ServiceOptions {
                   "x-skein.vm.network_card",
                   "Network Card")
               .flag("network-card", "Network card of a virtual machine"),
+          row(VM, "CardNames", TEXT, "x-skein.vm.card_names", "Card Names")
+              .flag(
+                  "card-names", "Names that Linux must give the cards, for example ens192,ens224"),
           row(VM, "MachineType", TEXT, "x-skein.vm.machine_type", "Machine Type")
               .flag("machine-type", "QEMU's machine type, for example pc-q35-7.2"),
           row(VM, "CPUModel", TEXT, "x-skein.vm.cpu_model", "CPU Model")

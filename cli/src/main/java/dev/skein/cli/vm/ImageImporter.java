@@ -310,7 +310,7 @@ public record ImageImporter(
     return new Result(
         settings.of(layers, labels),
         List.of(
-            "%s --cpus %d --memory %s --firmware %s --disk-bus %s --network-card %s%s%s, with %s."
+            "%s --cpus %d --memory %s --firmware %s --disk-bus %s --network-card %s%s%s%s, with %s."
                 .formatted(
                     origin,
                     hardware.getCpus(),
@@ -318,6 +318,9 @@ public record ImageImporter(
                     Vms.name(hardware.getFirmware()),
                     Vms.name(hardware.getDiskBus()),
                     Vms.name(hardware.getNetworkCard()),
+                    hardware.getCardNames().isEmpty()
+                        ? ""
+                        : " --card-names " + hardware.getCardNames(),
                     hardware.getSecureBoot() ? " --secure-boot" : "",
                     hardware.getTpm() ? " --tpm" : "",
                     HumanUnits.count(disks.size(), "disk")),

@@ -1,5 +1,6 @@
 package dev.skein.cli.vm;
 
+import dev.skein.model.CardName;
 import dev.skein.model.ImageIdentity;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.DiskBus;
@@ -100,8 +101,17 @@ public final class OvfDescriptor {
     readDevices();
     readFirmware();
     fitBus();
-    var cards = items.stream().filter(item -> item.text("ResourceType").equals(ETHERNET));
-    identity = new OvfIdentity(system, warnings::add).read(cards.toList());
+    var cards = items.stream().filter(item -> item.text("ResourceType").equals(ETHERNET)).toList();
+    var reader = new OvfIdentity(system, warnings::add);
+    identity = reader.read(cards);
+    hardware.setCardNames(reader.cardNames(cards));
+    for (var name : CardName.split("the cards' names", hardware.getCardNames())) {
+      if (!new CardName(name, hardware.getDiskBus() != DiskBus.DISK_BUS_IDE).isPossible()) {
+        warnings.add(
+            "a machine with IDE can't have a card named %s: give --disk-bus sata if the guest's settings use that name"
+                .formatted(name));
+      }
+    }
   }
 
   /// Returns the VM's hardware. A setting that the descriptor lacks is unset.

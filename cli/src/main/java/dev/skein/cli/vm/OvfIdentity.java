@@ -1,14 +1,16 @@
 package dev.skein.cli.vm;
 
+import dev.skein.model.CardName;
 import dev.skein.model.ImageIdentity;
 import dev.skein.model.Lans;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
 
-/// Reads a machine's UUID and MAC addresses from an OVF descriptor, in VMware's and VirtualBox's
-/// forms. Pure.
+/// Reads a machine's UUID, MAC addresses and card names from an OVF descriptor, in VMware's and
+/// VirtualBox's forms. Pure.
 ///
 /// SMBIOS has stored a UUID's first three fields little-endian since its version 2.6. Windows
 /// always reads them so, and Linux only if the table has that version. The result is the UUID that
@@ -19,6 +21,13 @@ import java.util.function.Consumer;
 record OvfIdentity(XmlElement system, Consumer<String> warnings) {
   /// VMware's hardware has had SMBIOS 2.7 since this version, and VirtualBox's still has 2.5.
   private static final String NEW_VMWARE = ".*vmx-(1[3-9]|[2-9][0-9]).*";
+
+  private static final List<Integer> VIRTUALBOX_SLOTS = List.of(3, 8, 9, 10, 16, 17, 18, 19);
+
+  /// The settings of a card with VMware's slot number, and with the name that an export states.
+  static final String SLOT_KEY = "slotInfo.pciSlotNumber";
+
+  static final String NAME_KEY = "skein.cardName";
 
   /// @param cards the items of the network cards
   ImageIdentity read(List<XmlElement> cards) {
@@ -34,6 +43,39 @@ record OvfIdentity(XmlElement system, Consumer<String> warnings) {
       macs.add(mac(own.isEmpty() ? card.text("Address") : own));
     }
     return new ImageIdentity(uuid(), macs);
+  }
+
+  /// Returns the names that Linux has given the cards, with commas between them, or "".
+  String cardNames(List<XmlElement> cards) {
+    var adapters = system.all("Adapter").stream().filter(each -> each.is("enabled")).toList();
+    var names = new ArrayList<String>();
+    for (var card : cards) {
+      var name =
+          names.size() < adapters.size()
+              ? nameOfAdapter(adapters.get(names.size()))
+              : nameOfItem(card);
+      names.add(CardName.isName(name) && !names.contains(name) ? name : "");
+    }
+    return String.join(",", names).replaceFirst(",+$", "");
+  }
+
+  /// VirtualBox puts a first card of the model 82545EM where VMware has it.
+  private static String nameOfAdapter(XmlElement adapter) {
+    var slot = adapter.attribute("slot");
+    if (slot.equals("0") && adapter.attribute("type").equals("82545EM")) {
+      return "enp0s17";
+    }
+    return slot.matches("[0-7]") ? "enp0s" + VIRTUALBOX_SLOTS.get(Integer.parseInt(slot)) : "";
+  }
+
+  /// The bits above the tenth of VMware's slot number count the functions of a bridge.
+  private static String nameOfItem(XmlElement card) {
+    var settings = new HashMap<String, String>();
+    card.all("Config")
+        .forEach(each -> settings.put(each.attribute("key"), each.attribute("value")));
+    var text = settings.getOrDefault(SLOT_KEY, "");
+    var slot = text.matches("[0-9]{1,4}") ? Integer.parseInt(text) : 0;
+    return settings.getOrDefault(NAME_KEY, "ens" + (slot % 1024 + slot / 1024));
   }
 
   private String mac(String text) {

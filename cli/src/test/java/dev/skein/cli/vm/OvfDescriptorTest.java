@@ -272,4 +272,26 @@ class OvfDescriptorTest {
         .forEach(
             (text, reason) -> assertThatThrownBy(() -> parse(text)).hasMessageContaining(reason));
   }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          <vmw:Config vmw:key='slotInfo.pciSlotNumber' vmw:value='192'/>  | ens192
+          <vmw:Config vmw:key='slotInfo.pciSlotNumber' vmw:value='1184'/> | ens161
+          <vmw:Config vmw:key='slotInfo.pciSlotNumber' vmw:value='-1'/>   | ''
+          <vmw:Config vmw:key='skein.cardName' vmw:value='enp0s7'/>       | enp0s7
+          <vmw:Config vmw:key='skein.cardName' vmw:value='a,bus=b'/>      | ''
+          <Adapter slot='0' enabled='true' type='82540EM'/>               | enp0s3
+          <Adapter slot='0' enabled='true' type='82545EM'/>               | enp0s17
+          <Adapter slot='1' enabled='true' type='82545EM'/>               | enp0s8
+          """)
+  void aCardKeepsTheNameThatItsSlotGaveIt(String setting, String name) {
+    var card = "<rasd:ResourceType>10</rasd:ResourceType>";
+
+    var read = new OvfDescriptor(PLAIN.replace(card, card + setting).getBytes(UTF_8));
+
+    assertThat(read.hardware().getCardNames()).isEqualTo(name);
+  }
 }

@@ -81,8 +81,9 @@ abstract class OldServerStory extends ContainerLabStory {
   }
 
   private static void write(String word) throws IOException {
-    var script = "echo %1$s >/srv/books && printf %1$s >/dev/sdb && sync && echo ok";
-    assertThat(inServer(script.formatted(word))).isEqualTo("ok");
+    var script =
+        "echo %1$s >/srv/books && printf %1$s >/dev/sdb && sync && echo ok".formatted(word);
+    assertThat(inServer(script)).isEqualTo("ok");
   }
 
   @Test
@@ -95,7 +96,9 @@ abstract class OldServerStory extends ContainerLabStory {
     var ova = Ova.of(Guest.SERVER.disk(), descriptor, directory);
     var advice = onClient("image import ? ledger:1", ova.toString());
 
-    skein(advice.replaceFirst("(?s).*Run it with: skein service create(.*?)\n.*", "service create -d$1"));
+    skein(
+        advice.replaceFirst(
+            "(?s).*Run it with: skein service create(.*?)\n.*", "service create -d$1"));
 
     Await.until(
         "the guest is a problem",
@@ -117,7 +120,9 @@ abstract class OldServerStory extends ContainerLabStory {
     skein("service update -d --network-add wire ledger");
 
     awaitTheSameComputer("");
-    Await.soon("the problem has ended", () -> assertThat(manager.run(words("alert ls")).out()).doesNotContain("ledger"));
+    Await.soon(
+        "the problem has ended",
+        () -> assertThat(manager.run(words("alert ls")).out()).doesNotContain("ledger"));
   }
 
   @Test
@@ -166,12 +171,13 @@ abstract class OldServerStory extends ContainerLabStory {
     var advice = onClient("vm export ledger ?", away.resolve("ledger.ova").toString());
 
     // The printed commands, without a window and with a way to the guest's address.
-    var network = "user,restrict=on,net=10.77.0.0/24,hostfwd=tcp:127.0.0.1:8047-%s:80,";
+    var network =
+        "user,restrict=on,net=10.77.0.0/24,hostfwd=tcp:127.0.0.1:8047-" + ADDRESS + ":80,";
     var script =
         String.join("\n", advice.lines().filter(line -> line.startsWith("  ")).toList())
             .replace("qemu-system-x86_64", "exec qemu-system-x86_64 -display none")
             .replace("accel=kvm:tcg", accelerator.equals("kvm") ? "accel=kvm" : "accel=tcg")
-            .replace("user,", network.formatted(ADDRESS));
+            .replace("user,", network);
     var qemu =
         new ProcessBuilder(lab.outside().command("sh", "-ec", script))
             .directory(away.toFile())

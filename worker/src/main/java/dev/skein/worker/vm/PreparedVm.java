@@ -127,11 +127,13 @@ final class PreparedVm {
       var drives = VmSlots.drives(bases.size(), old.map(Map.Entry::getKey).toList());
       known = VmSlots.place(VmIdentities.older(spec.id(), cards), hardware(), drives);
     }
-    return VmIdentities.next(
-        Objects.requireNonNullElse(known, VmIdentity.getDefaultInstance()),
-        spec.id(),
-        task.getTask().getSlot() == 1 ? ImageIdentity.of(image.labels()) : ImageIdentity.NONE,
-        cards);
+    var next =
+        VmIdentities.next(
+            Objects.requireNonNullElse(known, VmIdentity.getDefaultInstance()),
+            spec.id(),
+            task.getTask().getSlot() == 1 ? ImageIdentity.of(image.labels()) : ImageIdentity.NONE,
+            cards);
+    return VmIdentities.named(next, hardware());
   }
 
   /// Gives the devices their places, and records them before any other file of the disk is made.

@@ -2,6 +2,7 @@ package dev.skein.worker.vm;
 
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
+import dev.skein.model.CardName;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.GuestCard;
@@ -246,6 +247,8 @@ final class QemuCommand {
     if (!taps.isEmpty()) {
       jail.addAll(List.of("-d", "/dev/net/tun", "-g", Integer.toString(Vms.TAP_GROUP)));
     }
+    var isQ35 = VmSlots.isQ35(hardware);
+    qemu.addAll(CardName.arguments(VmIdentities.plugged(identity), isQ35));
     for (var index = 0; index < taps.size(); index++) {
       var tap = taps.get(index);
       add(
@@ -256,10 +259,14 @@ final class QemuCommand {
           card == NetworkCard.NETWORK_CARD_VIRTIO
               ? "virtio-net-pci,host_mtu=" + tap.getMtu()
               : Vms.name(card);
-      pci(
-          "card" + identity.getPlugged(index),
-          "%1$s,id=card%2$d,netdev=net%2$d,mac=%3$s,romfile="
-              .formatted(model, index, tap.getMac()));
+      var options =
+          "%1$s,id=card%2$d,netdev=net%2$d,mac=%3$s,romfile=".formatted(model, index, tap.getMac());
+      var number = identity.getPlugged(index);
+      var port = new CardName(identity.getCards(number).getName(), isQ35).rootPort(number);
+      pci("card" + number, port.isEmpty() ? options : port);
+      if (!port.isEmpty()) {
+        device(options + ",bus=port" + number);
+      }
     }
   }
 

@@ -2,6 +2,7 @@ package dev.skein.worker.vm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.model.CardName;
 import dev.skein.model.ImageIdentity;
 import dev.skein.model.Networks;
 import dev.skein.model.Sha256;
@@ -61,6 +62,16 @@ public final class VmIdentities {
       next.addPlugged(number).setCards(number, card(card, mac));
     }
     return next.build();
+  }
+
+  /// Gives the cards the names that the hardware asks for.
+  static VmIdentity named(VmIdentity identity, VmSpec hardware) {
+    var names = CardName.split("card-names", hardware.getCardNames());
+    var named = identity.toBuilder();
+    for (var number = 0; number < named.getCardsCount(); number++) {
+      named.getCardsBuilder(number).setName(number < names.size() ? names.get(number) : "");
+    }
+    return named.build();
   }
 
   /// A network gets the card that it had. A new network takes over a card whose network has left,

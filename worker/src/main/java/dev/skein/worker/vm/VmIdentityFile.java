@@ -2,6 +2,7 @@ package dev.skein.worker.vm;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.host.file.UntrustedFile;
+import dev.skein.model.CardName;
 import dev.skein.model.ImageIdentity;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.AssignedTask;
@@ -57,6 +58,7 @@ public final class VmIdentityFile {
         && cards.size() <= CARDS_MAX
         && cards.stream()
             .allMatch(card -> card.getMacAddress().matches("[0-9a-f][02468ace](:[0-9a-f]{2}){5}"))
+        && cards.stream().allMatch(card -> CardName.isName(card.getName()))
         && plugged.stream().allMatch(number -> number >= 0 && number < cards.size())
         && Set.copyOf(plugged).size() == plugged.size()) {
       return identity;

@@ -1,5 +1,6 @@
 package dev.skein.worker.vm;
 
+import dev.skein.model.CardName;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.MountSpec;
@@ -51,7 +52,7 @@ final class VmSlots {
     return isQ35(hardware) ? 1 : 2;
   }
 
-  private static boolean isQ35(VmSpec hardware) {
+  static boolean isQ35(VmSpec hardware) {
     return hardware.getMachineType().startsWith(VmHardware.Q35);
   }
 
@@ -91,7 +92,17 @@ final class VmSlots {
         }
       }
     }
-    var slots = assign(known.getSlotsMap(), devices(known, hardware, drives, positions), usable);
+    var devices = new ArrayList<>(devices(known, hardware, drives, positions));
+    var named = new HashMap<String, Integer>();
+    for (int card : known.getPluggedList()) {
+      var slot = new CardName(known.getCards(card).getName(), isQ35(hardware)).slot();
+      if (usable.remove(slot)) {
+        named.put("card" + card, slot);
+        devices.remove("card" + card);
+      }
+    }
+    var slots = assign(known.getSlotsMap(), devices, usable);
+    slots.putAll(named);
     // QEMU gives the devices of the arguments the first free slots, which later devices must skip.
     for (var index = 0; index < automatic; index++) {
       var next = usable.higher(highest(slots.values()));

@@ -77,7 +77,8 @@ class QemuSlotsTest {
   private static List<String> updated(VmSpec hardware, List<String> before, List<String> now)
       throws Exception {
     var stored = place(VmIdentities.older("old", CARDS.subList(0, 2)), hardware, before);
-    var identity = place(VmIdentities.next(stored, "t", ImageIdentity.NONE, CARDS), hardware, now);
+    var next = VmIdentities.next(stored, "t", ImageIdentity.NONE, CARDS);
+    var identity = place(VmIdentities.named(next, hardware), hardware, now);
     var bare = hardware.toBuilder().clearArguments().build();
     var command = new QemuCommand("t", bare, identity, ACCELERATOR_EMULATION);
     for (var node : now) {
@@ -145,6 +146,19 @@ class QemuSlotsTest {
         .singleElement()
         .asString()
         .matches(bus.equals("VIRTIO") ? "virtio-blk.*" : "(ide|scsi)-cd.*");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"q35, ens192, port0, 8", "q35, enp0s3, card0, 3", "i440fx, ens18, card0, 18"})
+  void aCardIsWhereLinuxGivesItItsName(String chipset, String name, String device, int slot)
+      throws Exception {
+    var hardware = hardware(chipset, "VIRTIO").setCardNames(name).build();
+
+    var devices = updated(hardware, nodes(0), nodes(1));
+
+    assertThat(slots(hardware, nodes(1), devices))
+        .containsEntry(device, slot)
+        .containsKeys("balloon", "card1", "card2");
   }
 
   @Test

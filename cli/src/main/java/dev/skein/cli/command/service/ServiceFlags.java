@@ -22,8 +22,8 @@ public final class ServiceFlags {
       generic-resource placement-strategy mount host dns dns-search dns-option group ulimit device
       sysctl volume-roaming init system tty interactive read-only privileged pid shm-size cap-add
       cap-drop security-opt oom-score-adj log-driver log-opt isolation credential-spec cpus memory
-      firmware disk-bus network-card machine-type cpu-model user-data keep-disk qemu-arg keep-disk-rm
-      ssh-key disk pci-device backup-repository backup-schedule backup-timezone backup-consistency
+      firmware disk-bus network-card card-names machine-type cpu-model user-data keep-disk qemu-arg
+      keep-disk-rm ssh-key disk pci-device backup-repository backup-schedule backup-timezone backup-consistency
       backup-pause-limit backup-command backup-keep backup-rm standby standby-every standby-freeze-limit
       standby-failover standby-failover-after standby-max-age replicas max-concurrent max-unavailable
       replicas-max-per-node entrypoint hostname user workdir stop-signal stop-grace-period limit-cpu

@@ -94,7 +94,7 @@ public final class Redaction {
           UpgradeStep node_id version
           UserSpec stacks
           VirtualIp network_id addr
-          VmSpec machine_type cpu_model pci_devices
+          VmSpec machine_type cpu_model pci_devices card_names
           VmSupport qemu_version machine_types cpu_models
           VolumeBackupConfig repository schedule timezone
           VolumeClaim service volume

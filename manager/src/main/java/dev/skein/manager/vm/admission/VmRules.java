@@ -5,6 +5,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.TemplateExpander;
+import dev.skein.model.CardName;
 import dev.skein.model.Defaults;
 import dev.skein.model.Discs;
 import dev.skein.model.Mode;
@@ -123,6 +124,16 @@ public final class VmRules {
     checkSize("memory", vm.getMemoryBytes(), Vms.MEMORY_MIN, Vms.MEMORY_MAX);
     checkName("machine-type", vm.getMachineType());
     checkName("cpu-model", vm.getCpuModel());
+    var isQ35 = vm.getDiskBus() != DiskBus.DISK_BUS_IDE && !vm.getMachineType().contains("i440fx");
+    try {
+      for (var name : CardName.split("card-names", vm.getCardNames())) {
+        if (!new CardName(name, isQ35).isPossible()) {
+          throw invalid("a machine with IDE has only the card names ens2 to ens31, and enp0sN");
+        }
+      }
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("%s", String.valueOf(wrong.getMessage()));
+    }
     SpecLimits.checkCount(vm.getPciDevicesCount(), "PCI devices", PCI_DEVICES_MAX);
     var devices = new HashSet<String>();
     for (var device : vm.getPciDevicesList()) {

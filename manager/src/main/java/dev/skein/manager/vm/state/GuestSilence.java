@@ -134,7 +134,8 @@ public record GuestSilence(
                   : "");
     }
     return ("%s, and set up its card %s. If it has no driver for the card, try \"skein service"
-            + " update --network-card e1000 %s\".%s")
+            + " update --network-card e1000 %s\", and if its settings name another card,"
+            + " --card-names NAME.%s")
         .formatted(
             look,
             card.getMacAddress(),

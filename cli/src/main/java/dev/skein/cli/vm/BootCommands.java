@@ -1,5 +1,6 @@
 package dev.skein.cli.vm;
 
+import dev.skein.model.CardName;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
@@ -49,9 +50,13 @@ public final class BootCommands {
     return lines;
   }
 
+  static boolean isQ35(VmExport export) {
+    return !export.getHardware().getMachineType().startsWith("pc-i440fx-");
+  }
+
   private static List<String> machine(VmExport export) {
     var hardware = export.getHardware();
-    var chipset = hardware.getMachineType().startsWith("pc-i440fx-") ? "pc" : "q35";
+    var chipset = isQ35(export) ? "q35" : "pc";
     var line =
         "qemu-system-x86_64 -machine %s,accel=kvm:tcg -cpu max -smp %d -m %d"
             .formatted(
@@ -71,13 +76,18 @@ public final class BootCommands {
     var identity = export.getIdentity();
     var card = export.getHardware().getNetworkCard();
     var model = card == NetworkCard.NETWORK_CARD_VIRTIO ? "virtio-net-pci" : Vms.name(card);
-    var words = new ArrayList<String>();
+    var words = new ArrayList<>(CardName.arguments(identity.getCardsList(), isQ35(export)));
     for (int number : identity.getPluggedList()) {
       var mac = identity.getCards(number).getMacAddress();
       var device = "%s,netdev=net%d,mac=%s,romfile=".formatted(model, number, mac);
       var slot = identity.getSlotsMap().get("card" + number);
       words.addAll(List.of("-netdev", "user,id=net" + number, "-device"));
-      words.add(slot == null ? device : device + ",addr=0x%x".formatted(slot));
+      var address = slot == null ? "" : ",addr=0x%x".formatted(slot);
+      var port = new CardName(identity.getCards(number).getName(), isQ35(export)).rootPort(number);
+      words.addAll(
+          port.isEmpty()
+              ? List.of(device + address)
+              : List.of(port + address, "-device", device + ",bus=port" + number));
     }
     return words;
   }

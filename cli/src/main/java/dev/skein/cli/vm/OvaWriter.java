@@ -3,6 +3,7 @@ package dev.skein.cli.vm;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.host.oci.ArchiveWriter;
+import dev.skein.model.CardName;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
@@ -175,18 +176,35 @@ public final class OvaWriter {
               .formatted(network));
       var mac = export.getIdentity().getCards(number).getMacAddress();
       var card = Map.of("ResourceSubType", model, "Address", mac, "Connection", network);
-      item(10, "Network card " + (number + 1), card);
+      item(10, "Network card " + (number + 1), card, place(number));
     }
   }
 
-  /// Adds a device of one of CIM's resource types, and returns its id.
+  /// The settings by which the guest finds a card under the same name after an import.
+  private Map<String, String> place(int number) {
+    var name = export.getIdentity().getCards(number).getName();
+    if (name.isEmpty() || !CardName.isName(name)) {
+      var slot = export.getIdentity().getSlotsOrDefault("card" + number, 0);
+      return Map.of(OvfIdentity.NAME_KEY, (BootCommands.isQ35(export) ? "enp0s" : "ens") + slot);
+    }
+    return name.startsWith("ens")
+        ? Map.of(OvfIdentity.SLOT_KEY, name.substring("ens".length()))
+        : Map.of(OvfIdentity.NAME_KEY, name);
+  }
+
   private int item(int type, String name, Map<String, ?> settings) {
+    return item(type, name, settings, Map.of());
+  }
+
+  /// Adds a device of one of CIM's resource types, and returns its id.
+  private int item(int type, String name, Map<String, ?> settings, Map<String, String> configs) {
     // The schema demands this order.
     var all = new TreeMap<String, Object>(settings);
     all.putAll(Map.of("ElementName", name, "InstanceID", ++items, "ResourceType", type));
     devices.append(type == 1 ? "<Item ovf:required=\"false\">\n" : "<Item>\n");
     all.forEach(
         (key, value) -> devices.append("  <rasd:%1$s>%2$s</rasd:%1$s>\n".formatted(key, value)));
+    configs.forEach(this::config);
     devices.append("</Item>\n");
     return items;
   }

@@ -131,7 +131,7 @@ class OvfDescriptorTest {
             item("Item", "ResourceType=20", "InstanceID=5", "ResourceSubType=AHCI"),
             item("StorageItem", "ResourceType=17", "Parent=5", "HostResource=/disk/a"),
             item("EthernetPortItem", "ResourceType=10", "ResourceSubType=E1000"));
-    assertThat(hardware(ovf)).isEqualTo("sata uefi 67108864 virtio true");
+    assertThat(hardware(ovf)).isEqualTo("enp0s8 sata uefi 67108864 virtio true");
     assertThat(ovf.disks()).extracting(OvfDescriptor.Disk::path).containsExactly("a", "", "b");
     assertThat(String.join("\n", ovf.warnings())).contains("TPM", "does not attach every disk");
   }

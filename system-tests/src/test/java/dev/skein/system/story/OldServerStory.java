@@ -130,7 +130,7 @@ abstract class OldServerStory extends ContainerLabStory {
   void aFurtherDiskRenamesNeitherItsCardNorItsRoot() throws Exception {
     var boot = inServer(BOOT_ID);
 
-    skein("service update -d --disk source=ledger-data,size=64m ledger");
+    skein("service update -d --disk-add source=ledger-data,size=64m ledger");
 
     awaitTheSameComputer(boot);
     write("before");

@@ -76,7 +76,7 @@ abstract class LanStory extends ContainerLabStory {
     skein(
         """
         service create -d --name server --vm --memory 128m --network lan --network office
-          --network bridge -p 7000:7000 --health-http /hostname --health-timeout 1m
+          --network bridge -p 8011:80 -p 7000:7000 --health-http /hostname --health-timeout 1m
           --health-start-period 5m --health-start-interval 1s --user-data ? ?
         """,
         Files.writeString(directory.resolve("setup"), setup).toString(),
@@ -85,7 +85,7 @@ abstract class LanStory extends ContainerLabStory {
         "the guest runs",
         Duration.ofMinutes(5),
         () -> {
-          assertThat(skein("service ps --format ? server", "{{.CurrentState}} {{.Error}}"))
+          assertThat(skein("service ps --no-trunc --format ? server", "{{.CurrentState}} {{.Error}}"))
               .startsWith("Running");
           return Optional.of(true);
         });

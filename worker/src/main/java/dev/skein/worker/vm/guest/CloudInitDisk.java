@@ -112,8 +112,11 @@ public record CloudInitDisk(
       own.put("match", Map.of("macaddress", card.getMac()));
       own.put("set-name", name);
       own.put("dhcp4", true);
-      // A LAN's DHCP server knows the MTU, and its reservations know the card by its MAC address.
-      own.putAll(card.getLan() ? Map.of("dhcp-identifier", "mac") : Map.of("mtu", card.getMtu()));
+      own.put("mtu", card.getMtu());
+      if (card.getLan()) {
+        // Reservations in the LAN's DHCP server know the card by its MAC address.
+        own.put("dhcp-identifier", "mac");
+      }
       var ipv6 = card.getAddressesList().stream().filter(address -> address.contains(":")).toList();
       if (!ipv6.isEmpty()) {
         own.put("addresses", ipv6);

@@ -85,7 +85,8 @@ abstract class LanStory extends ContainerLabStory {
         "the guest runs",
         Duration.ofMinutes(5),
         () -> {
-          assertThat(skein("service ps --no-trunc --format ? server", "{{.CurrentState}} {{.Error}}"))
+          assertThat(
+                  skein("service ps --no-trunc --format ? server", "{{.CurrentState}} {{.Error}}"))
               .startsWith("Running");
           return Optional.of(true);
         });

@@ -28,7 +28,7 @@ class CloudInitDiskTest {
             env,
             List.of(),
             List.of(cards),
-            VmIdentity.getDefaultInstance());
+            VmIdentity.newBuilder().addPlugged(0).build());
     return new String(seed.image(""), UTF_8);
   }
 

@@ -13,46 +13,31 @@ import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
 
-/// Reads the volume descriptors of an ISO file (ECMA-119, ECMA-167 and El Torito), and makes the
-/// image of the empty disk on which its system is installed.
+/// Reads the volume descriptors of an ISO file (ECMA-119 and ECMA-167), and makes the image of the
+/// empty disk on which its system is installed.
 record DiscImage(FileSlice file) {
   /// The tag of the empty disk, in the disc's repository.
   static final String EMPTY_TAG = "empty-disk";
 
   private static final int BLOCK = 2048;
-  private static final int PRIMARY_BLOCK = 16;
-  private static final int BOOT_BLOCK = 17;
-  private static final byte PLATFORM_EFI = (byte) 0xef;
   private static final int EMPTY_BYTES = 1 << 20;
 
   /// Whether the file has an ISO 9660 or a UDF file system.
   boolean isDisc() throws IOException {
-    var first = bytes(PRIMARY_BLOCK);
+    var first = firstDescriptor();
     return DiskFormat.has(first, 1, "CD001") || DiskFormat.has(first, 1, "BEA01");
   }
 
   /// Whether the file ends before its ISO 9660 volume, as after a broken download.
   boolean isCutOff() throws IOException {
-    var primary = block(PRIMARY_BLOCK);
-    return DiskFormat.has(bytes(PRIMARY_BLOCK), 0, "\1CD001")
+    var first = firstDescriptor();
+    var primary = ByteBuffer.wrap(first).order(ByteOrder.LITTLE_ENDIAN);
+    return DiskFormat.has(first, 0, "\1CD001")
         && Integer.toUnsignedLong(primary.getInt(80)) * primary.getShort(128) > file.size();
   }
 
-  boolean isBootable() throws IOException {
-    return DiskFormat.has(bytes(BOOT_BLOCK), 0, "\0CD001\1EL TORITO");
-  }
-
-  /// Whether the first entry of a bootable disc is for UEFI. One for a BIOS would come before it.
-  boolean needsUefi() throws IOException {
-    return block(Integer.toUnsignedLong(block(BOOT_BLOCK).getInt(0x47))).get(1) == PLATFORM_EFI;
-  }
-
-  private ByteBuffer block(long number) throws IOException {
-    return ByteBuffer.wrap(bytes(number)).order(ByteOrder.LITTLE_ENDIAN);
-  }
-
-  private byte[] bytes(long block) throws IOException {
-    return file.read(block * BLOCK, BLOCK);
+  private byte[] firstDescriptor() throws IOException {
+    return file.read(16L * BLOCK, BLOCK);
   }
 
   /// Kept disks lie on this image's files, so those must be the same in every import and release.

@@ -49,7 +49,7 @@ public record ImageImporter(
   /// Reads a file, and makes an image of it.
   ///
   /// @param file null for standard input
-  /// @param format `raw`, `iso`, `rootfs`, or null to go by the content
+  /// @param format `raw`, `rootfs`, or null to go by the content
   public Result read(@Nullable Path file, @Nullable String format) throws IOException {
     var real = file != null && Files.isRegularFile(file) ? file.toRealPath() : null;
     var input =
@@ -65,7 +65,6 @@ public record ImageImporter(
       return switch (format) {
         case null -> recognized(input, folder);
         case "raw" -> bare(input, DiskFormat.RAW, folder);
-        case "iso" -> disc(new DiscImage(input));
         default -> files(input, "", false);
       };
     } catch (IllegalArgumentException e) {
@@ -92,11 +91,11 @@ public record ImageImporter(
     var disc = new DiscImage(input);
     if ((format == null || format == DiskFormat.RAW) && disc.isDisc()) {
       if (disc.isCutOff()) {
-        throw input.refusal("it is cut off before its end: --format iso takes it as it is");
+        throw input.refusal("it is cut off before its end: --format raw takes it as it is");
       } else if (format != null) {
         activity.say(input.name() + ": taking it as a disc; --format raw takes it as a disk");
       }
-      return disc(disc);
+      return disc(input);
     }
     if (format != null) {
       if (format == DiskFormat.RAW
@@ -145,16 +144,11 @@ public record ImageImporter(
         isLxc ? advice : List.of());
   }
 
-  private Result disc(DiscImage disc) throws IOException {
-    var file = disc.file();
+  private Result disc(FileSlice file) throws IOException {
     var layer = ArchiveWriter.around(file.file(), Vms.BOOT_DIRECTORY + "/disc.iso", OWNER);
     var hardware =
         UsageException.unless(() -> Vms.filled(VmSpec.getDefaultInstance(), settings.labels()));
     var image = settings.of(List.of(hashed(layer, file.size())), Vms.labels(hardware));
-    if (!disc.isBootable()) {
-      var advice = "The disc does not boot. Give it to a virtual machine with: --cdrom ";
-      return new Result(image, List.of(advice + name.familiar()));
-    }
     var empty = new ImageName(name.host(), name.repository(), DiscImage.EMPTY_TAG, "");
     if (empty.equals(name)) {
       throw file.refusal("the tag " + empty.tag() + " is that of the empty disk: choose another");
@@ -164,12 +158,8 @@ public record ImageImporter(
             empty.familiar() + " is an empty disk to install on.",
             "An installer without virtio drivers, as of Windows, needs --disk-bus sata"
                 + " --network-card e1000.",
-            "Install with: skein service create --name %1$s --vm --memory 2g%2$s --keep-disk %1$s,size=20g --restart-condition on-failure --cdrom %3$s %4$s"
-                .formatted(
-                    service(),
-                    disc.needsUefi() ? " --firmware uefi" : "",
-                    name.familiar(),
-                    empty.familiar()),
+            "Install with: skein service create --name %1$s --vm --memory 2g --keep-disk %1$s,size=20g --restart-condition on-failure --cdrom %2$s %3$s"
+                .formatted(service(), name.familiar(), empty.familiar()),
             "Open its screen in \"skein dashboard\". Afterwards: skein service update --eject "
                 + service());
     return new Result(

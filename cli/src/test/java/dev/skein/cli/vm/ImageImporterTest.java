@@ -124,19 +124,11 @@ class ImageImporterTest {
 
   @Test
   void anIsoBecomesADiscAndBringsAnEmptyDiskThatNeverChanges() throws IOException {
-    sh("mkdir cd; head -c 2048 disk.raw >cd/boot; xorrisofs -o data.iso cd");
-    sh(
-        "xorrisofs -b boot -no-emul-boot -o bios.iso cd; xorrisofs -e boot -no-emul-boot -o efi.iso"
-            + " cd");
-
-    assertThat(imported("data.iso")).contains("does not boot", "--cdrom old:1");
-    assertThat(companions).isEmpty();
-    assertThat(imported("efi.iso")).contains("--firmware uefi");
+    sh("mkdir cd; cp disk.raw cd; xorrisofs -o setup.iso cd");
     changes = List.of("LABEL dev.skein.vm.cpus=2");
-    assertThat(imported("bios.iso"))
-        .contains("--keep-disk old,size=20g", "--cdrom old:1 old:empty-disk")
-        .doesNotContain("--firmware");
-    sh("tar -xOf layer0 disk/disc.iso | cmp - bios.iso");
+    assertThat(imported("setup.iso"))
+        .contains("--keep-disk old,size=20g", "--cdrom old:1 old:empty-disk");
+    sh("tar -xOf layer0 disk/disc.iso | cmp - setup.iso");
     // Kept disks lie on this layer.
     assertThat(companions.getFirst().manifests().getFirst().layers().getFirst().digest())
         .isEqualTo("sha256:f0436b7bd2cb58312572119288457c54ca5a6a9d4d10da76caac63f34008ed8a");
@@ -153,7 +145,6 @@ class ImageImporterTest {
     assertThat(imported("hybrid.iso", "raw")).contains("--keep-disk").doesNotContain("--cdrom");
     assertThat(imported("udf.iso")).contains("--cdrom");
     assertRefused("cut.iso", "cut off before its end");
-    assertThat(imported("cut.iso", "iso")).contains("--cdrom");
   }
 
   private void assertHasTheDisk() throws IOException {

@@ -141,22 +141,28 @@ abstract class ProjectDataStory extends ContainerLabStory {
 
   @Test
   @Order(4)
+  @ReleaseOnly(cheaper = "StackCheckpointTest")
   void aRollbackWithTheCheckpointUndoesAMigration() throws Exception {
-    skein("stack deploy -c ? undo", versioned("1"));
-    skein("stack deploy --checkpoint -c ? undo", versioned("2"));
-    awaitRows("undo_app", "2:12");
-    assertThat(skein("stack history undo")).containsPattern("(?m)^2 .* until 20");
+    skein("stack deploy --prune -c ? keep", versioned("1"));
+    skein("stack deploy --checkpoint -c ? keep", versioned("2"));
+    awaitRows("keep_app", "2:12");
+    assertThat(skein("stack history keep")).containsPattern(" until 20");
 
-    var result = manager.run("stack", "rollback", "--checkpoint", "undo");
+    var result = manager.run("stack", "rollback", "--checkpoint", "keep");
 
     assertThat(result.code()).as(result.err()).isZero();
-    assertThat(result.err()).containsOnlyOnce("volume undo_schema loses all that was written");
+    assertThat(result.err()).containsOnlyOnce("volume keep_schema loses all that was written");
     Await.until(
         "each version has seen only its own data",
         SOON,
         () ->
-            assertThat(skein("service logs --raw undo_app").lines())
+            assertThat(skein("service logs --raw keep_app").lines())
                 .containsExactlyInAnyOrder("rows=1:1.", "rows=2:12.", "rows=1:1."));
-    skein("stack rm undo");
+
+    skein("volume discard ?", skein("volume checkpoints -q keep_app"));
+    var task = skein("service ps -q --filter desired-state=running keep_app");
+    assertThat(manager.fails("stack", "rollback", "--checkpoint", "keep"))
+        .contains("nothing was changed");
+    assertThat(skein("service ps -q --filter desired-state=running keep_app")).isEqualTo(task);
   }
 }

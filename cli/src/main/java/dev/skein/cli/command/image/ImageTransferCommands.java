@@ -62,7 +62,6 @@ final class ImageTransferCommands {
                 "format",
                 "Take the file as this, whatever its content looks like",
                 "raw",
-                "iso",
                 "rootfs"),
             Flag.string("platform", "string", "The image's platform").byDefault("the daemon's"),
             QUIET)

@@ -129,7 +129,7 @@ public final class ImageTransfers {
   ///
   /// @param file null for standard input
   /// @param platform null for the daemon's
-  /// @param format `raw`, `iso`, `rootfs`, or null to go by the file's content
+  /// @param format `raw`, `rootfs`, or null to go by the file's content
   public void importFiles(
       @Nullable Path file,
       ImageName name,

@@ -1,7 +1,6 @@
 package dev.skein.cli.command.stack;
 
 import com.google.protobuf.Message;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.compose.convert.ConvertedStack;
@@ -90,20 +89,11 @@ final class StackLookup {
   ///   first
   static DeployStackResponse change(
       EngineClient client, String target, Message request, boolean checkpoint) throws IOException {
-    try {
-      var answer =
-          call(() -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
-      if (answer.getCheckpoint() == checkpoint) {
-        return answer;
-      }
-    } catch (ApiException e) {
-      if (!checkpoint
-          || !String.valueOf(e.getMessage()).matches("(?s).*\\bCheckpoint(Keep)?\\b.*")) {
-        throw e;
-      }
+    var answer = call(() -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
+    if (checkpoint && !answer.getCheckpoint()) {
+      throw new FailureException("The leader is too old for --checkpoint: upgrade the cluster.");
     }
-    throw new FailureException(
-        "This daemon or the leader is too old for --checkpoint: upgrade the cluster.");
+    return answer;
   }
 
   /// Makes a call, and explains the answer of a daemon or a leader that knows no stacks.

@@ -446,7 +446,7 @@ abstract class VmStory extends ContainerLabStory {
     skein("task migrate fresh");
     assertThat(ps("fresh", "{{.ID}}")).isEqualTo(task);
     importImage(iso, "setup:2");
-    skein("service update --eject fresh");
+    skein("service update -d --eject fresh");
 
     awaitLog("fresh", "1");
     skein("image rm setup:1 setup:2");

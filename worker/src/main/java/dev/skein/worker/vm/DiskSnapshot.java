@@ -96,8 +96,9 @@ final class DiskSnapshot implements AutoCloseable {
   private Instant pause(RunningVm vm, RawDiskCopies copies) throws IOException {
     // The lock keeps a migration's hold and every other `cont` out of the pause.
     synchronized (vm) {
-      if (vm.isHeld() || !vm.state().equals("running")) {
-        throw new IOException("the machine is starting, migrating or paused: try again later");
+      var state = vm.isHeld() ? "migrating" : vm.state();
+      if (!state.equals("running")) {
+        throw new IOException("the machine's state is %s: try again when it runs".formatted(state));
       }
       var qmp = vm.qmp();
       var guard = ThawGuard.start(PauseGuard.class, vm.socket(RunningVm.MONITOR));

@@ -89,13 +89,11 @@ public record ImageImporter(
     }
     var format = DiskFormat.of(input);
     var disc = new DiscImage(input);
-    if ((format == null || format == DiskFormat.RAW) && disc.isDisc()) {
-      if (disc.isCutOff()) {
-        throw input.refusal("it is cut off before its end: --format raw takes it as it is");
-      } else if (format != null) {
-        activity.say(input.name() + ": taking it as a disc; --format raw takes it as a disk");
-      }
-      return disc(input);
+    var isDisc = (format == null || format == DiskFormat.RAW) && disc.isDisc();
+    if (isDisc && disc.isCutOff()) {
+      throw input.refusal("it is cut off before its end: --format raw takes it as it is");
+    } else if (isDisc && format == null) {
+      return asDisc(new Result(disc(input), List.of()), input);
     }
     if (format != null) {
       if (format == DiskFormat.RAW
@@ -104,7 +102,9 @@ public record ImageImporter(
         throw input.refusal(
             "it is cut off before the end of its partitions: --format raw takes it as it is");
       }
-      return bare(input, format, folder);
+      // A hybrid ISO is a disk too, and a disk may have the remains of an ISO.
+      var disk = bare(input, format, folder);
+      return isDisc ? asDisc(disk, input) : disk;
     }
     var text = DescriptorParser.text(block);
     if (text.startsWith("<")) {
@@ -144,26 +144,34 @@ public record ImageImporter(
         isLxc ? advice : List.of());
   }
 
-  private Result disc(FileSlice file) throws IOException {
+  private PackedImage disc(FileSlice file) throws IOException {
     var layer = ArchiveWriter.around(file.file(), Vms.BOOT_DIRECTORY + "/disc.iso", OWNER);
     var hardware =
         UsageException.unless(() -> Vms.filled(VmSpec.getDefaultInstance(), settings.labels()));
-    var image = settings.of(List.of(hashed(layer, file.size())), Vms.labels(hardware));
+    return settings.of(List.of(hashed(layer, file.size())), Vms.labels(hardware));
+  }
+
+  /// Adds the empty disk to install on, and says how.
+  private Result asDisc(Result imported, FileSlice file) throws IOException {
     var empty = new ImageName(name.host(), name.repository(), DiscImage.EMPTY_TAG, "");
     if (empty.equals(name)) {
       throw file.refusal("the tag " + empty.tag() + " is that of the empty disk: choose another");
     }
-    var advice =
+    var advice = new ArrayList<>(imported.advice());
+    advice.addAll(
         List.of(
-            empty.familiar() + " is an empty disk to install on.",
+            "The file is an ISO, and %s is an empty disk to install on."
+                .formatted(empty.familiar()),
             "An installer without virtio drivers, as of Windows, needs --disk-bus sata"
                 + " --network-card e1000.",
             "Install with: skein service create --name %1$s --vm --memory 2g --keep-disk %1$s,size=20g --restart-condition on-failure --cdrom %2$s %3$s"
                 .formatted(service(), name.familiar(), empty.familiar()),
             "Open its screen in \"skein dashboard\". Afterwards: skein service update --eject "
-                + service());
+                + service()));
     return new Result(
-        image, advice, List.of(DiscImage.emptyDisk(scratch).withTags(List.of(empty.familiar()))));
+        imported.image(),
+        advice,
+        List.of(DiscImage.emptyDisk(scratch).withTags(List.of(empty.familiar()))));
   }
 
   private Result bare(FileSlice disk, DiskFormat format, OvfPackage folder) throws IOException {

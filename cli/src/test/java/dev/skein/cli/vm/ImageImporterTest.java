@@ -135,13 +135,13 @@ class ImageImporterTest {
   }
 
   @Test
-  void aHybridIsoIsADiskOnlyOnRequestAndOneThatIsCutOffIsRefused() throws IOException {
+  void aHybridIsoIsBothADiscAndADiskAndOneThatIsCutOffIsRefused() throws IOException {
     sh("mkdir cd; cp disk.raw cd; xorrisofs -o hybrid.iso cd; head -c 1M hybrid.iso >cut.iso");
     patch("hybrid.iso", 510, "55aa");
     write("udf.iso", 16 * 2048, Arrays.copyOf("\0BEA01\1".getBytes(UTF_8), 2048));
 
     assertThat(imported("hybrid.iso")).contains("--cdrom");
-    assertThat(printed.toString(UTF_8)).contains("--format raw takes it as a disk");
+    sh("tar -xOf layer0 disk/disk.qcow2 >got; qemu-img compare -f qcow2 -F raw got hybrid.iso");
     assertThat(imported("hybrid.iso", "raw")).contains("--keep-disk").doesNotContain("--cdrom");
     assertThat(imported("udf.iso")).contains("--cdrom");
     assertRefused("cut.iso", "cut off before its end");

@@ -3,6 +3,7 @@ package dev.skein.system.story;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.cli.format.Json;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
@@ -133,9 +134,11 @@ abstract class SilentGuestStory extends ContainerLabStory {
     node.kill();
     node.start();
     Await.soon("the guest is adopted", () -> skein("exec old sync"));
-    assertThat(skein("service explain old")).contains("is as desired").doesNotContain("booting");
+    assertThat(ps("old", "{{.Error}}")).isEmpty();
+    assertThat(skein("service explain old")).doesNotContain("booting");
+    awaitNoProblem("old");
 
-    skein("exec -d old reboot -f");
+    skein("exec old sh -c ?", "(sleep 1; reboot -f) >/dev/null 2>&1 &");
 
     awaitProblem("old", STATIC);
   }
@@ -145,7 +148,7 @@ abstract class SilentGuestStory extends ContainerLabStory {
   @ReleaseOnly(cheaper = "GuestProblemsTest")
   void aServerStaysOffAfterItsPowerOffButNotAfterACrash() throws Exception {
     var first = ps("old", "{{.ID}}");
-    skein("exec -d old sh -c ?", "sleep 1; poweroff -f");
+    skein("exec old sh -c ?", "(sleep 1; poweroff -f) >/dev/null 2>&1 &");
     Await.soon(
         "it is off", () -> assertThat(ps("old", "{{.CurrentState}}")).startsWith("Complete"));
     for (var node : lab.nodes()) {
@@ -162,8 +165,35 @@ abstract class SilentGuestStory extends ContainerLabStory {
     assertThat(skein("service start old")).contains(STATIC);
     var second = ps("old", "{{.ID}}");
     assertThat(second).isNotEqualTo(first);
-    var pid = skein("inspect --format {{.Status.ContainerStatus.PID}} ?", second);
-    ProcessHandle.of(Long.parseLong(pid)).orElseThrow().destroy();
+    var pid = Json.number(lab.object("/tasks/" + second), "Status.ContainerStatus.PID", -1);
+    ProcessHandle.of(pid).orElseThrow().destroy();
     Await.soon("it is replaced", () -> assertThat(ps("old", "{{.ID}}")).isNotIn("", second));
+  }
+
+  @Test
+  @Order(6)
+  @ReleaseOnly(cheaper = {"CardEvidenceTest", "GuestProblemsTest"})
+  void theRepairPutsTheStaticAddressOnTheLan() throws Exception {
+    awaitProblem("old", STATIC);
+    repair("old", "network create", "INTERFACE lan", "eth0 old-lan");
+    repair("old", "service update --network-add", " lan", " old-lan --publish-rm 80");
+
+    awaitNoProblem("old");
+    assertThat(ps("old", "{{.GuestAddresses}} {{.Error}}")).isEqualTo("192.168.77.50");
+    lab.outside().ip(List.of("address add 192.168.77.1/24 dev " + outsideLink()));
+    try {
+      var url = "http://192.168.77.50/boot-id";
+      assertThat(lab.outside().run("curl", "-sSf", "--noproxy", "*", "-m", "30", url)).isNotBlank();
+    } finally {
+      lab.outside().ip(List.of("address delete 192.168.77.1/24 dev " + outsideLink()));
+    }
+    skein("service rm old");
+    Await.soon("the network is free", () -> skein("network rm old-lan"));
+  }
+
+  /// The link by which the world outside reaches the nodes.
+  private static String outsideLink() throws Exception {
+    var route = lab.outside().run("ip", "route", "get", lab.node("m1").address());
+    return route.replaceAll("(?s).* dev (\\S+).*", "$1");
   }
 }

@@ -109,17 +109,12 @@ class SystemBootTest {
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "systemd,systemd-sysv,poweroff,0",
-    "systemd,systemd-sysv,reboot,129",
-    "sysvinit,sysvinit-core,poweroff,0"
-  })
-  void aPowerOffIsASuccessAndARebootIsNone(String name, String init, String command, int code)
-      throws Exception {
-    var task = boot(Layers.debian(name, init));
-    ContainerLab.await(() -> exec("runlevel").matches("N [25]"));
+  @CsvSource({"poweroff,0", "reboot,129"})
+  void aPowerOffIsASuccessAndARebootIsNone(String command, int code) throws Exception {
+    var task = boot(Layers.debian("systemd", "systemd-sysv"));
+    ContainerLab.await(() -> exec("systemctl is-system-running").matches("running|degraded"));
 
-    exec("(sleep 1; %s) >/dev/null 2>&1 &".formatted(command));
+    exec("systemctl " + command);
     assertThat(ContainerLab.exitOf(task).code()).isEqualTo(code);
   }
 

@@ -105,8 +105,7 @@ abstract class OldServerStory extends ContainerLabStory {
         BOOT,
         () ->
             assertThat(manager.run(words("service explain ledger")).out())
-                .contains("sends from " + ADDRESS, "--network-add lan")
-                .doesNotContain("as desired"));
+                .contains("is not as desired", "sends from " + ADDRESS, "--network-add lan"));
     assertThat(manager.run(words("alert ls")).out()).contains("ledger", ADDRESS);
     accelerator = ps("{{.Accelerator}}");
     // tools/kvm-report reads this line.

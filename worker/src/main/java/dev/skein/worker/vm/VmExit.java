@@ -48,6 +48,10 @@ final class VmExit {
     if (qemu.success()) {
       return qemu;
     }
+    if (lastWords.contains("TPM result for CMD_INIT")) {
+      return qemu.withMessage(
+          "task: the TPM does not start: its state is damaged, or is from a newer swtpm");
+    }
     if (lastWords.isEmpty()) {
       return qemu.code() == 1 ? qemu.withMessage("task: the guest has panicked") : qemu;
     }

@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -381,6 +382,12 @@ class VmRuntimeTest {
     lab.runtime().remove("tpm");
 
     var state = data("sealed").resolve(Swtpm.FILE);
+    var torn = Files.readAllBytes(state);
+    Arrays.fill(torn, 300, torn.length, (byte) 0);
+    Files.write(state, torn);
+    assertThatThrownBy(() -> lab.run(spec)).hasMessageContaining("the TPM does not start");
+    assertThat(state).hasBinaryContent(torn);
+    lab.runtime().remove("tpm");
     Files.writeString(state, "damaged".repeat(100));
     assertThatThrownBy(() -> lab.run(spec)).hasMessageContaining("tpm-state of volume sealed");
     assertThat(state).hasContent("damaged".repeat(100));

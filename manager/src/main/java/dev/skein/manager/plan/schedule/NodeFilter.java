@@ -15,7 +15,7 @@ public enum NodeFilter {
   NETWORK("networks not available"),
   SCTP("SCTP not available"),
   PRIVILEGED("the daemon setting allow-privileged is off"),
-  HARDWARE("firmware, TPM, machine type or CPU model not available"),
+  HARDWARE("TPM, firmware, machine type or CPU model not available"),
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
   STARTING("still starting other tasks of the service");

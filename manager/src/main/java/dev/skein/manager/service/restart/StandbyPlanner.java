@@ -15,6 +15,7 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Instant;
@@ -88,6 +89,7 @@ public final class StandbyPlanner implements Planner {
     return (home == null || home.node().getId().equals(task.getNodeId()))
         && state.objects(Kinds.VOLUME_JOB).values().stream()
             .filter(job -> !StandbySettings.isStandby(job))
+            .filter(job -> job.getType() != VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT)
             .filter(job -> !VolumeJobs.isFinished(job) || mayHaveMovedDataSince(job, successor))
             .noneMatch(
                 job ->

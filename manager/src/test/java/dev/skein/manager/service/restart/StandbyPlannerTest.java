@@ -10,7 +10,11 @@ import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
 import org.junit.jupiter.api.Test;
 
 class StandbyPlannerTest {
@@ -42,6 +46,23 @@ class StandbyPlannerTest {
 
     assertThat(world.tasks("web")).extracting(Task::getId).containsExactly(task.getId());
     assertThat(world.slot("web", 1).getDesiredState()).isEqualTo(TaskState.TASK_STATE_RUNNING);
+  }
+
+  @Test
+  void aTaskGoesOnIfItsDaemonHasDiedDuringACheckpoint() {
+    var task = lose(FeatureLevels.PROGRAM);
+    var job =
+        VolumeJob.newBuilder()
+            .setId("job")
+            .setType(VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT)
+            .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
+            .setSourceNodeId("a")
+            .setTaskId(task.getId());
+    world.change(ChangeSets.create(Kinds.VOLUME_JOB, job.build()));
+
+    world.nodeState("a", NodeState.NODE_STATE_READY).work();
+
+    assertThat(world.live("web")).extracting(Task::getId).containsExactly(task.getId());
   }
 
   @Test

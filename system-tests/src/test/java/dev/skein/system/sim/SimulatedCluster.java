@@ -112,7 +112,7 @@ public final class SimulatedCluster {
     this.ids = new IdSource(random.split());
     this.log = new SimulatedLog(time, chance);
     this.user = new SimulatedUser(this, chance, ids);
-    this.volumeJobs = new SimulatedVolumeJobs(this, chance, ids);
+    this.volumeJobs = new SimulatedVolumeJobs(this, chance, ids, seed);
     this.machines = new SimulatedVms(this, chance, ids);
     this.standbys = new SimulatedStandbys(this, time, chance, ids);
     this.stacks = SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;

@@ -29,8 +29,10 @@ final class SimulatedVolumeJobs {
   private final SimulatedCluster cluster;
   private final Chance chance;
   private final IdSource ids;
+  private final boolean takesCheckpoints;
 
-  SimulatedVolumeJobs(SimulatedCluster cluster, Chance chance, IdSource ids) {
+  SimulatedVolumeJobs(SimulatedCluster cluster, Chance chance, IdSource ids, long seed) {
+    takesCheckpoints = seed % 1_000 >= 105 && seed % 1_000 < 120;
     this.cluster = cluster;
     this.chance = chance;
     this.ids = ids;
@@ -57,7 +59,7 @@ final class SimulatedVolumeJobs {
           var job = new VolumeJobRules(state, cluster.now()).begin(draft(group), group);
           cluster.propose(ChangeSets.create(Kinds.VOLUME_JOB, job));
         } while (chance.in(4));
-      } else if (!groups.isEmpty() && unfinished.isEmpty() && chance.in(2)) {
+      } else if (takesCheckpoints && !groups.isEmpty() && unfinished.isEmpty() && chance.in(2)) {
         cluster.propose(ChangeSets.create(Kinds.VOLUME_JOB, checkpointOrReturn(groups)));
       }
     } catch (Rejection refused) {

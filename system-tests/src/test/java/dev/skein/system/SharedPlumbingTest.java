@@ -28,8 +28,8 @@ class SharedPlumbingTest {
   /// These classes stream a process's output, or supervise the process while it runs.
   private static final String PROCESS_SUPERVISORS =
       """
-      BuilderProgram CommandWorkspace Conntrack FileSystemFreeze ImportWorkspace LabExercises
-      LocalVolumeCopy PrivateMount ProbeProcess ProcessExec ResticProcess RsyncReceiver
+      BuilderProgram CommandWorkspace Conntrack DiskSnapshot FileSystemFreeze ImportWorkspace LabExercises
+      LocalVolumeCopy PrivateMount ProbeProcess ProcessExec QemuImg ResticProcess RsyncReceiver
       RsyncSender SshChannel
       """;
 

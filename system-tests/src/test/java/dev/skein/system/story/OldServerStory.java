@@ -44,7 +44,10 @@ abstract class OldServerStory extends ContainerLabStory {
       "echo $(hostname) $(findmnt -no SOURCE /)"
           + " $(cat /sys/class/net/ens192/address /sys/class/dmi/id/product_uuid)";
 
-  private static final String IDENTITY = "ledger /dev/sda2 %s %s".formatted(MAC, UUID);
+  /// As on VMware, the guest reads the UUID's first three fields in the reverse order.
+  private static final String IDENTITY =
+      "ledger /dev/sda2 %s 2b1a4d56-4d3c-6f5e-7081-92a3b4c5d6e7".formatted(MAC);
+
   private static final String BOOT_ID = "cat /proc/sys/kernel/random/boot_id";
   private static final String READ = "cat /srv/books; head -c 6 /dev/sdb";
 

@@ -32,7 +32,7 @@ final class SimulatedVolumeJobs {
   private final boolean takesCheckpoints;
 
   SimulatedVolumeJobs(SimulatedCluster cluster, Chance chance, IdSource ids, long seed) {
-    takesCheckpoints = seed % 1_000 >= 105 && seed % 1_000 < 120;
+    takesCheckpoints = seed % 1_000 >= 100 && seed % 1_000 < 120;
     this.cluster = cluster;
     this.chance = chance;
     this.ids = ids;

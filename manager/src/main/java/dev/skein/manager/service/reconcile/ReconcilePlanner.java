@@ -32,8 +32,8 @@ import java.util.TreeSet;
 /// runs.
 ///
 /// A round fills and gives up a bounded number of slots, shared among the services, and leaves the
-/// rest to the next. While [#WAITING_MAX] tasks wait for a node, few new ones are created:
-/// replicas that the cluster has no room for cost the managers nothing.
+/// rest to the next. While [#WAITING_MAX] tasks wait for a node, few new ones are created: replicas
+/// that the cluster has no room for cost the managers nothing.
 public final class ReconcilePlanner implements Planner {
   /// Tasks created per round: some hundred milliseconds of work for a service with 100,000 tasks,
   /// most of it for counting them.
@@ -243,6 +243,10 @@ public final class ReconcilePlanner implements Planner {
             shutDown(task);
           } else if (!JobRuns.isPresent(job, task)) {
             earlier.add(JobRuns.iteration(task));
+          } else if (task.getSpecVersion() != job.getSpecVersion()
+              && task.getStatus().getState() == TaskState.TASK_STATE_NEW) {
+            // It may wait for a network that only its former spec has. Its slot is filled again.
+            giveUp(task);
           }
         }
       }

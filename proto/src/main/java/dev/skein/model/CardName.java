@@ -42,9 +42,15 @@ public record CardName(String name, boolean isQ35) {
     return port() == 0 && number() > 1 && number() < SLOTS ? number() : 0;
   }
 
-  /// Whether the machine can give the card its name.
-  public boolean isPossible() {
-    return name.isEmpty() || slot() > 0 || port() > 0;
+  /// Why the chipset can't give the cards these names; "" if it can. See [#split].
+  public static String conflict(String text, boolean isQ35) {
+    var names = split("card-names", text).stream().filter(name -> !name.isEmpty()).toList();
+    var isMixed = text.contains("ens") && text.contains("enp");
+    return isQ35 || (!isMixed && names.stream().allMatch(it -> new CardName(it, false).slot() > 0))
+        ? ""
+        : ("a machine with IDE or of the type pc-i440fx has either the card names ens2 to ens31 or"
+                + " enp0sN: for %s, give --disk-bus sata and a --machine-type pc-q35-VERSION")
+            .formatted(text);
   }
 
   /// The options of the root port that the card needs in its slot, or "".

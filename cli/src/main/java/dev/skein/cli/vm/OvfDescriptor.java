@@ -105,12 +105,10 @@ public final class OvfDescriptor {
     var reader = new OvfIdentity(system, warnings::add);
     identity = reader.read(cards);
     hardware.setCardNames(reader.cardNames(cards));
-    for (var name : CardName.split("the cards' names", hardware.getCardNames())) {
-      if (!new CardName(name, hardware.getDiskBus() != DiskBus.DISK_BUS_IDE).isPossible()) {
-        warnings.add(
-            "a machine with IDE can't have a card named %s: give --disk-bus sata if the guest's settings use that name"
-                .formatted(name));
-      }
+    var conflict =
+        CardName.conflict(hardware.getCardNames(), hardware.getDiskBus() != DiskBus.DISK_BUS_IDE);
+    if (!conflict.isEmpty()) {
+      warnings.add(conflict);
     }
   }
 

@@ -133,7 +133,7 @@ final class PreparedVm {
             spec.id(),
             task.getTask().getSlot() == 1 ? ImageIdentity.of(image.labels()) : ImageIdentity.NONE,
             cards);
-    return VmIdentities.named(next, hardware());
+    return VmIdentities.named(next, hardware(), known == null ? 0 : known.getCardsCount());
   }
 
   /// Gives the devices their places, and records them before any other file of the disk is made.

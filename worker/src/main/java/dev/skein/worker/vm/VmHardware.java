@@ -1,5 +1,6 @@
 package dev.skein.worker.vm;
 
+import dev.skein.model.CardName;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
@@ -55,6 +56,10 @@ final class VmHardware {
       throw new RuntimeRejection("this node has no UEFI firmware: install the package ovmf");
     }
     var conflict = Vms.secureBootConflict(hardware.build());
+    if (conflict.isEmpty() && spec.getMachineType().isEmpty()) {
+      // The managers don't know the type that a kept disk remembers. An image's names are a wish.
+      conflict = CardName.conflict(spec.getCardNames(), VmSlots.isQ35(hardware.build()));
+    }
     if (!conflict.isEmpty()) {
       throw new RuntimeRejection(conflict);
     }

@@ -22,6 +22,9 @@ import java.util.stream.Stream;
 
 /// Decides a VM's UUID, host name, cards and MAC addresses. [VmSlots] adds the places. Pure.
 public final class VmIdentities {
+  /// The number of the first root port that no other platform is likely to have used.
+  private static final int SPARE_PORTS = 7900;
+
   private VmIdentities() {}
 
   /// The identity, without places, of a VM that an older release has started with these cards.
@@ -59,17 +62,27 @@ public final class VmIdentities {
       } else if (card.getLan() && mac.equals(Vms.routedMac(number))) {
         mac = ownMac(next.getUuid(), number);
       }
-      next.addPlugged(number).setCards(number, card(card, mac));
+      var name = next.getCards(number).getName();
+      next.addPlugged(number).setCards(number, card(card, mac).toBuilder().setName(name));
     }
     return next.build();
   }
 
-  /// Gives the cards the names that the hardware asks for.
-  static VmIdentity named(VmIdentity identity, VmSpec hardware) {
+  /// Gives the cards the names that the hardware asks for. Linux finds the cards behind root ports
+  /// last, so a card that is added after one gets a port too, or it would become `eth0`.
+  ///
+  /// @param known how many of the cards the guest has seen before
+  static VmIdentity named(VmIdentity identity, VmSpec hardware, int known) {
     var names = CardName.split("card-names", hardware.getCardNames());
     var named = identity.toBuilder();
+    var afterPort = false;
     for (var number = 0; number < named.getCardsCount(); number++) {
-      named.getCardsBuilder(number).setName(number < names.size() ? names.get(number) : "");
+      var card = named.getCardsBuilder(number);
+      var spare = "ens" + (SPARE_PORTS + number);
+      var needsPort = number < known ? card.getName().equals(spare) : afterPort;
+      var asked = number < names.size() ? names.get(number) : "";
+      card.setName(asked.isEmpty() && needsPort ? spare : asked);
+      afterPort |= card.getName().startsWith("ens") && VmSlots.isQ35(hardware);
     }
     return named.build();
   }

@@ -78,7 +78,7 @@ class QemuSlotsTest {
       throws Exception {
     var stored = place(VmIdentities.older("old", CARDS.subList(0, 2)), hardware, before);
     var next = VmIdentities.next(stored, "t", ImageIdentity.NONE, CARDS);
-    var identity = place(VmIdentities.named(next, hardware), hardware, now);
+    var identity = place(VmIdentities.named(next, hardware, next.getCardsCount()), hardware, now);
     var bare = hardware.toBuilder().clearArguments().build();
     var command = new QemuCommand("t", bare, identity, ACCELERATOR_EMULATION);
     for (var node : now) {

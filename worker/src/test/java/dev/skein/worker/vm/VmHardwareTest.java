@@ -55,6 +55,15 @@ class VmHardwareTest {
     assertThatThrownBy(() -> hardware(spec, null)).hasMessageContaining(reason);
   }
 
+  @Test
+  void aCardNameThatTheKeptDisksChipsetLacksIsRefusedButNotInAMigration() throws Exception {
+    var pins = new VmDiskFiles.Pins("", "", "pc-i440fx-7.2", "qemu64-v1");
+    assertThatThrownBy(() -> hardware("card_names: 'ens192'", pins))
+        .hasMessageContaining("--machine-type pc-q35-");
+    var arriving = hardware("card_names: 'ens192' machine_type: 'pc-i440fx-7.2'", pins);
+    assertThat(arriving.getCardNames()).isEqualTo("ens192");
+  }
+
   private static void attach(String bus, int disks, boolean readOnly) throws Exception {
     var hardware = hardware("disk_bus: DISK_BUS_" + bus, null);
     var drives = IntStream.range(0, disks).mapToObj(index -> "/dev/s" + index).toList();

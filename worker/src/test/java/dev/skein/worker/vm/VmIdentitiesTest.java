@@ -69,6 +69,18 @@ class VmIdentitiesTest {
   }
 
   @Test
+  void aCardThatIsAddedAfterOneBehindARootPortComesAfterItForGood() throws Exception {
+    var hardware = TextFormat.parse(Q35 + " card_names: 'ens192'", VmSpec.class);
+    var added = VmIdentities.named(next(NEW, "a", "b"), hardware, 1);
+    assertThat(added.getCardsList()).map(VmCard::getName).containsExactly("ens192", "ens7901");
+    assertThat(VmIdentities.named(next(added, "b"), hardware, 2).getCards(1).getName())
+        .isEqualTo("ens7901");
+    // A card that the guest knows keeps its name.
+    assertThat(VmIdentities.named(next(NEW, "a", "b"), hardware, 2).getCards(1).getName())
+        .isEmpty();
+  }
+
+  @Test
   void aNewNetworkTakesOverTheCardThatWasLeftLast() {
     assertThat(next(next(NEW, "bridge"), "a", "b").getPluggedList()).containsExactly(0, 1);
     assertThat(next(next(next(NEW, "a", "b"), "b"), "c").getPluggedList()).containsExactly(1);

@@ -126,10 +126,9 @@ public final class VmRules {
     checkName("cpu-model", vm.getCpuModel());
     var isQ35 = vm.getDiskBus() != DiskBus.DISK_BUS_IDE && !vm.getMachineType().contains("i440fx");
     try {
-      for (var name : CardName.split("card-names", vm.getCardNames())) {
-        if (!new CardName(name, isQ35).isPossible()) {
-          throw invalid("a machine with IDE has only the card names ens2 to ens31, and enp0sN");
-        }
+      var conflict = CardName.conflict(vm.getCardNames(), isQ35);
+      if (!conflict.isEmpty()) {
+        throw invalid("%s", conflict);
       }
     } catch (IllegalArgumentException wrong) {
       throw invalid("%s", String.valueOf(wrong.getMessage()));

@@ -149,6 +149,9 @@ class VmRulesTest {
           "" | vm {secure_boot: true firmware: FIRMWARE_BIOS} | Secure Boot needs UEFI
           "" | vm {secure_boot: true disk_bus: DISK_BUS_IDE} | give --disk-bus sata
           "" | vm {secure_boot: true machine_type: 'pc-i440fx-7.2'} | not work on pc-i440fx-7.2
+          "" | vm {card_names: 'eth0'}             | names like ens192
+          "" | vm {card_names: 'ens192' disk_bus: DISK_BUS_IDE} | for ens192, give --disk-bus sata
+          "" | vm {card_names: 'ens3,enp0s4' machine_type: 'pc-i440fx-7.2'} | either the card names
           "" | vm {memory_bytes: 4096}             | write a unit
           "" | vm {machine_type: 'q35,accel=kvm'}  | without options
           "" | vm {cpu_model: 'host'}              | differs from node to node

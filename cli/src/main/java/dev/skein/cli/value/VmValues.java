@@ -6,6 +6,7 @@ import dev.skein.model.Quantity;
 import dev.skein.model.TextFile;
 import dev.skein.model.Vms;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,6 +57,17 @@ public final class VmValues {
       throw new IOException(
           where + " holds a private key: give the public key, whose file's name ends in .pub");
     }
+  }
+
+  /// The name of a disc's image. The name of a file would be taken for an image of Docker Hub.
+  public static String disc(String image) {
+    // Windows has no paths with a colon in this place.
+    if (!image.matches(".{2,}:.*") && Files.isRegularFile(Path.of(image))) {
+      throw new IllegalArgumentException(
+          "it is a file: run \"skein image import %s NAME:1\", and give that name"
+              .formatted(image));
+    }
+    return image;
   }
 
   /// The text of a file for cloud-init.

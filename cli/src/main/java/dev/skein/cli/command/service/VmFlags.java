@@ -43,7 +43,10 @@ final class VmFlags {
 
   private static final Flag CDROM =
       Flag.list(
-          "cdrom", "image", "Give a virtual machine a disc; in an update, in place of its discs");
+              "cdrom",
+              "image",
+              "Give a virtual machine a disc; in an update, in place of its discs")
+          .reading(VmValues::disc);
 
   /// What containers have in place of an option.
   private static final Map<String, String> EQUIVALENTS =

@@ -106,6 +106,12 @@ class VmFlagsTest {
   }
 
   @Test
+  void aFileIsNoDiscUntilItIsImported() throws IOException {
+    var iso = file("setup.iso", "");
+    assertThat(create("--vm", "--cdrom", iso, "empty").err()).contains("skein image import " + iso);
+  }
+
+  @Test
   void onlyAListingWithMachinesHasTheAccelerator() {
     skein
         .on("GET /services/erp", "{\"ID\": \"s1\"}")

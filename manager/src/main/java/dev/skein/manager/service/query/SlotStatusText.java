@@ -83,7 +83,8 @@ record SlotStatusText(
   private String starting(Task task) {
     var status = task.getStatus();
     if (!status.hasHealth()) {
-      return "is being started on node %s%s".formatted(node(task), because(status));
+      var why = status.getErr().isEmpty() ? lastEnd(task) : because(status);
+      return "is being started on node " + node(task) + why;
     }
     return status.getErr().isEmpty()
         ? "is not healthy yet on node %s: no health check has passed so far".formatted(node(task))
@@ -133,11 +134,11 @@ record SlotStatusText(
   private String lastEnd(Task task) {
     var last = "";
     for (var other : SlotHistory.of(state, Slot.of(task)).tasks()) {
-      if (!other.getId().equals(task.getId()) && !other.getStatus().getErr().isEmpty()) {
-        last = "; the task before it ended: " + other.getStatus().getErr();
+      if (!other.getId().equals(task.getId())) {
+        last = other.getStatus().getErr();
       }
     }
-    return last;
+    return last.isEmpty() ? "" : "; the task before it ended: " + last;
   }
 
   /// Whether a task has ended and its restart policy does not replace it. A task lost with its node

@@ -179,6 +179,15 @@ class ServiceExplanationTest {
   }
 
   @Test
+  void aTaskThatStartsAgainSaysHowTheOneBeforeItEnded() {
+    world.nodes("a").create(replicated("web", 1)).work();
+    world.fail(world.slot("web", 1)).pass(Duration.ofSeconds(5));
+    world.report(world.slot("web", 1), TaskState.TASK_STATE_STARTING, "");
+    assertThat(onlySentence())
+        .isEqualTo("web.1 is being started on node a; the task before it ended: exit code 1.");
+  }
+
+  @Test
   void aTaskThatIsNotReplacedIsSaidToStayAsItIs() {
     var spec = replicated("web", 1);
     restartPolicy(spec).setCondition(RestartCondition.RESTART_CONDITION_NONE);

@@ -163,6 +163,22 @@ final class LanNetworkTest extends StackWorld {
   }
 
   @Test
+  void aServiceThatHasLostItsLanIsNotAsDesiredAndHasOneProblem() throws Exception {
+    lan("lan", PARENT + SUBNET);
+    join("web", "lan");
+    deployed();
+    world.node(
+        "a", node -> node.setDescription(node.getDescription().toBuilder().clearInterfaces()));
+
+    var explained = ServiceExplanation.of(world.state(), service("web"), world.now());
+    assertThat(explained.getAsDesired()).isFalse();
+    assertThat(explained.toString()).contains("web.1 is cut off from LAN network lan on node a");
+    assertThat(ProblemFinder.of(new Observation(world.state(), Map.of(), List.of(), world.now())))
+        .map(Problem::getType)
+        .containsExactly(ProblemType.PROBLEM_TYPE_LAN_DOWN);
+  }
+
+  @Test
   void neitherATaskNorItsVolumeGoesToANodeWithoutTheParent() throws Exception {
     lan("lan", PARENT + SUBNET);
     join("web", "lan");

@@ -167,6 +167,9 @@ public final class ServiceCondition {
     if (!TaskStates.wantsToRun(task)) {
       return SlotHistory.isLost(task, state) ? CONDITION_IDLE : CONDITION_CHANGING;
     }
+    if (SlotStatusText.lostLan(task, state) != null) {
+      return CONDITION_FAILING;
+    }
     var silence = GuestSilence.of(state, task);
     if (silence != null) {
       return silence.isTotal() ? CONDITION_FAILING : CONDITION_DEGRADED;
@@ -279,10 +282,11 @@ public final class ServiceCondition {
     return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
   }
 
-  /// The tasks in a bad condition, without silent guests, which are a problem of their own.
+  /// The tasks in a bad condition, without silent guests and lost LANs, which are other problems.
   Stream<Rated> troubled() {
     return tasks.stream()
         .filter(rated -> ConditionCounts.isBad(rated.condition))
+        .filter(rated -> SlotStatusText.lostLan(rated.task, state) == null)
         .filter(rated -> GuestSilence.of(state, rated.task) == null);
   }
 

@@ -131,6 +131,7 @@ public final class ServiceExplanation {
     }
     var completed = 0;
     var wrong = new ArrayList<Task>();
+    var cutOff = new ArrayList<String>();
     var running = 0;
     var filled = 0;
     for (var history : slots()) {
@@ -144,6 +145,10 @@ public final class ServiceExplanation {
       }
       if (GlobalServiceSlots.isStranded(last, state)) {
         continue;
+      }
+      var lost = SlotStatusText.lostLan(last, state);
+      if (lost != null) {
+        cutOff.add("%s %s.".formatted(sentences.name(last), lost));
       }
       filled++;
       completed += isDone(last) ? 1 : 0;
@@ -165,6 +170,7 @@ public final class ServiceExplanation {
             && missing == 0
             && filled == wanted
             && !paused
+            && cutOff.isEmpty()
             && GuestSilence.all(state, service).isEmpty()
             && !unseen);
     answer.setSettled(
@@ -182,6 +188,7 @@ public final class ServiceExplanation {
                 wanted,
                 completed == 0 ? "" : ", and " + completed + " completed"));
     addUpdate(paused);
+    cutOff.stream().limit(SLOTS_MAX).forEach(answer::addSentences);
     if (completed > 0 && ServiceStates.isMachine(service)) {
       answer.addSentences(
           "%1$s has powered off: start it with 'skein service start %2$s'."

@@ -7,6 +7,7 @@ import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.Defaults;
+import dev.skein.model.Lans;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.HealthState;
@@ -17,10 +18,12 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /// Explains why the task that fills a slot does not run as specified.
 ///
@@ -42,6 +45,22 @@ record SlotStatusText(
   String name(Task task) {
     var place = task.getSlot() == 0 ? task.getNodeId() : Integer.toUnsignedString(task.getSlot());
     return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
+  }
+
+  /// Says which LAN a running task has lost, as the end of a sentence about it; null if none.
+  static @Nullable String lostLan(Task task, ClusterState state) {
+    var node = state.node(task.getNodeId());
+    for (var attachment : task.getAttachmentsList()) {
+      var network = state.objects(Kinds.NETWORK).get(attachment.getNetworkId());
+      if (node != null && network != null && Lans.isLan(network.getSpec()) && isWell(task, state)) {
+        var lack = Lans.lack(network.getSpec(), node.getDescription());
+        if (lack != null) {
+          return "is cut off from LAN network %s on node %s: %s"
+              .formatted(network.getSpec().getName(), NodeNames.of(node), lack);
+        }
+      }
+    }
+    return null;
   }
 
   String of(Task task) {

@@ -67,7 +67,8 @@ public final class DurableFile {
       return;
     }
     createDirectories(directoryOf(absolute));
-    Files.createDirectory(
+    // Another thread may be making it too.
+    Files.createDirectories(
         absolute,
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     sync(directoryOf(absolute));

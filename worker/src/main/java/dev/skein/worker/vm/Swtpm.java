@@ -14,6 +14,11 @@ public final class Swtpm {
   /// The name of the state's file, which lies beside the layers.
   static final String FILE = "tpm-state";
 
+  /// A copy of the state from which the TPM has last started. swtpm writes its own file in place.
+  static final String LAST_GOOD = FILE + ".last-good";
+
+  static final int BYTES_MAX = 4 << 20;
+
   /// The socket and the state in QEMU's root, where `jail.sh` puts them.
   static final String SOCKET = "/var/lib/swtpm/run/socket";
 

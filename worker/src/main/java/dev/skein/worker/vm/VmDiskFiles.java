@@ -21,6 +21,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Makes and opens the files of one VM, and keeps them open until QEMU has them. A container may
 /// have written to a volume, so nothing in one is trusted and no link is followed. For one thread.
@@ -28,6 +30,7 @@ final class VmDiskFiles implements AutoCloseable {
   /// The name of the disk's file in a volume that is a further disk.
   static final String DATA = "disk.raw";
 
+  private static final Logger LOG = LoggerFactory.getLogger(VmDiskFiles.class);
   private static final String PINS = BaseImageRecord.FILE;
   private static final int PINS_BYTES_MAX = 4096;
   private static final Path MEMORY = Path.of("/dev/shm");
@@ -36,6 +39,7 @@ final class VmDiskFiles implements AutoCloseable {
   private final List<Drive> drives = new ArrayList<>();
   private final Map<String, Long> sizes;
   private boolean growing;
+  private byte[] tpmState = {};
 
   /// A disk with its open file.
   ///
@@ -182,9 +186,22 @@ final class VmDiskFiles implements AutoCloseable {
     var file = open(place, Swtpm.FILE, _ -> {});
     if (!Swtpm.isState(file)) {
       throw new RuntimeRejection(
-          place.describe(Swtpm.FILE) + " is damaged: restore it, or delete it for an empty TPM");
+          "%s is damaged: replace it with %s or from a backup, or delete it for an empty TPM"
+              .formatted(place.describe(Swtpm.FILE), Swtpm.LAST_GOOD));
     }
+    tpmState = UntrustedFile.read(place.directory, Swtpm.FILE, Swtpm.BYTES_MAX);
     return file;
+  }
+
+  /// Keeps the state that [#tpm] has found, once swtpm has accepted it.
+  void keepTpmState(Place place) {
+    try {
+      if (tpmState.length > 0) {
+        replace(place, Swtpm.LAST_GOOD, file -> Files.write(file, tpmState));
+      }
+    } catch (IOException e) {
+      LOG.warn("{} is not renewed: {}", place.describe(Swtpm.LAST_GOOD), e.getMessage());
+    }
   }
 
   /// Adds cloud-init's disk, as a file in memory that has no name.

@@ -50,7 +50,9 @@ final class VmExit {
     }
     if (lastWords.contains("TPM result for CMD_INIT")) {
       return qemu.withMessage(
-          "task: the TPM does not start: its state is damaged, or is from a newer swtpm");
+          "task: the TPM does not start: its state is damaged, or is from a newer swtpm. An earlier"
+              + " start may have left a copy in "
+              + Swtpm.LAST_GOOD);
     }
     if (lastWords.isEmpty()) {
       return qemu.code() == 1 ? qemu.withMessage("task: the guest has panicked") : qemu;

@@ -280,6 +280,9 @@ public final class VmRuntime implements TaskRuntime {
       watch(vm);
       vm.awaitMonitor();
       vm.begin();
+      if (!vm.isHeld()) {
+        files.keepTpmState(prepared.root());
+      }
       checkpoints.tidyLater(vm);
       return vm;
     } catch (IOException | RuntimeException | RuntimeRejection e) {

@@ -385,12 +385,19 @@ class VmRuntimeTest {
     var torn = Files.readAllBytes(state);
     Arrays.fill(torn, 300, torn.length, (byte) 0);
     Files.write(state, torn);
-    assertThatThrownBy(() -> lab.run(spec)).hasMessageContaining("the TPM does not start");
+    assertThatThrownBy(() -> lab.run(spec))
+        .hasMessageContainingAll("the TPM does not start", Swtpm.LAST_GOOD);
     assertThat(state).hasBinaryContent(torn);
     lab.runtime().remove("tpm");
     Files.writeString(state, "damaged".repeat(100));
     assertThatThrownBy(() -> lab.run(spec)).hasMessageContaining("tpm-state of volume sealed");
     assertThat(state).hasContent("damaged".repeat(100));
+    lab.runtime().remove("tpm");
+
+    // The failed starts have left the copy alone, which lacks only the last task's count.
+    Files.write(state, Files.readAllBytes(state.resolveSibling(Swtpm.LAST_GOOD)));
+    lab.run(spec);
+    lab.awaitLine("tpm", "c");
     lab.runtime().remove("tpm");
   }
 

@@ -146,6 +146,10 @@ record QemuImg(Watch watch) {
           throw new IOException("qemu-img " + hang.get());
         }
       }
+      if (target != null) {
+        // A fast copy ends before the first look.
+        requireReserve(target, 0);
+      }
       if (process.exitValue() != 0) {
         throw new IOException(
             "qemu-img has failed: " + UserText.oneLine(new String(output.readNBytes(500), UTF_8)));
@@ -158,7 +162,9 @@ record QemuImg(Watch watch) {
   /// Throws unless so many further bytes leave the tasks their reserve on a path's file system.
   static void requireReserve(Path path, long bytes) throws IOException {
     if (!DiskSpace.keepsReserve(Files.getFileStore(path), bytes)) {
-      throw new IOException("the node's disk has no room for a copy of the guest's disk");
+      throw new IOException(
+          "the node's disk has no room for a copy of the guest's disk beside its reserve: delete"
+              + " old copies or checkpoints with \"skein volume discard\"");
     }
   }
 }

@@ -293,6 +293,20 @@ class VmCheckpointsTest {
   }
 
   @Test
+  void evenAFastCopyLeavesTheDisksReserve() throws Exception {
+    var disk = Files.writeString(scratch.resolve("disk"), "x".repeat(960 << 10));
+    var source = new QemuImg.Source(disk, "raw", "", null);
+    var small = Files.createDirectory(scratch.resolve("small"));
+    Programs.output("mount", "-t", "tmpfs", "-o", "size=1m", "small", small.toString());
+    try {
+      assertThatThrownBy(() -> new QemuImg(_ -> {}).convert(source, "raw", small.resolve("copy")))
+          .hasMessageContaining("no room");
+    } finally {
+      Programs.output("umount", small.toString());
+    }
+  }
+
+  @Test
   void qemuImgFindsNoFileThatAHeaderNames() throws Exception {
     var other = Files.write(scratch.resolve("other"), new byte[1 << 20]);
     var layer = scratch.resolve("layer");

@@ -82,7 +82,8 @@ public final class KeptDisks {
         .toList();
   }
 
-  private static boolean claims(Node node, Service service, int slot) {
+  /// Whether the replica has had its kept disk on the node.
+  public static boolean claims(Node node, Service service, int slot) {
     return node.getVolumeClaimsList().stream()
         .filter(claim -> claim.getService().equals(service.getSpec().getName()))
         .anyMatch(

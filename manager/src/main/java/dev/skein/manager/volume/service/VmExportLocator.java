@@ -90,7 +90,10 @@ record VmExportLocator(ClusterState state, Principal principal, VolumeQueries qu
   }
 
   private String holder(Service service, int slot, String name) throws Rejection {
-    var holders = KeptDisks.holders(state, service, slot);
+    // Replicas may share a volume's name. Only the first gets a volume that no replica has had.
+    var named = KeptDisks.holders(state, service, slot);
+    var own = named.stream().filter(node -> KeptDisks.claims(node, service, slot)).toList();
+    var holders = own.isEmpty() && slot == 1 ? named : own;
     if (holders.size() != 1) {
       throw precondition(
           "%s does not run, and %s its disk: see \"skein volume ls --cluster\"",

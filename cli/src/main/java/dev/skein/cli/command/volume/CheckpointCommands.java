@@ -197,7 +197,9 @@ final class CheckpointCommands {
   private static VolumeCheckpoint find(Arguments arguments, EngineClient client)
       throws IOException {
     var asked = arguments.name(0);
-    var missing = new FailureException("no old copy of %s was found".formatted(asked));
+    var missing =
+        new FailureException(
+            "no old copy of %s was found, and no such checkpoint".formatted(asked));
     CheckpointList all;
     try {
       all = list(client, "", arguments.text("node", ""));

@@ -172,7 +172,7 @@ public final class VmCheckpoints implements GuestCheckpoints {
   }
 
   @Override
-  public void extract(String id, Path kept, Path data, Consumer<VolumeProgress> progress)
+  public void extract(Path kept, Path data, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
     try {
       new KeptInstant(kept).extract(data, new QemuImg(watch(progress)));

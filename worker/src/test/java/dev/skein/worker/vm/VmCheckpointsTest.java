@@ -114,7 +114,7 @@ class VmCheckpointsTest {
   private static Path extract(String id, String volume, Path target) throws Exception {
     try (var reading = store().checkpoints().open(id)) {
       var kept = reading.directory().resolve(volume).resolve("_data");
-      lab.runtime().checkpoints().extract(id, kept, Files.createDirectories(target), _ -> {});
+      lab.runtime().checkpoints().extract(kept, Files.createDirectories(target), _ -> {});
     }
     return target;
   }

@@ -152,8 +152,7 @@ public record NodeCheckpoints(
     }
     for (var name : names) {
       var data = prepare(kept.directory(), into, name);
-      guests.extract(
-          checkpoint.getId(), kept.directory().resolve(name).resolve(DATA), data, progress);
+      guests.extract(kept.directory().resolve(name).resolve(DATA), data, progress);
     }
   }
 }

@@ -27,9 +27,8 @@ public interface GuestCheckpoints {
   /// Makes the files of one volume as they were at a checkpoint's instant. It must leave the disk
   /// its reserve. The checkpoint stays, and the caller syncs the files.
   ///
-  /// @param id the id of the job that has taken the checkpoint
   /// @param kept the volume's `_data` that [#take] has filled
   /// @param data an empty directory on the same file system
-  void extract(String id, Path kept, Path data, Consumer<VolumeProgress> progress)
+  void extract(Path kept, Path data, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException;
 }

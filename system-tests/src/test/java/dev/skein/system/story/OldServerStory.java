@@ -215,7 +215,7 @@ abstract class OldServerStory extends ContainerLabStory {
         BOOT,
         () -> assertThat(skein("service explain ledger")).contains("skein service start ledger"));
     assertThat(manager.run(words("alert ls")).out()).doesNotContain("ledger");
-    skein("service start -d ledger");
+    skein("service start ledger");
     awaitTheSameComputer(boot);
   }
 }

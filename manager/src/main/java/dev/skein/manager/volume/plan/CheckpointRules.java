@@ -88,6 +88,14 @@ public final class CheckpointRules {
       throw precondition(
           "%s has not ended: wait for it, or cancel it", VolumeJobs.describe(state, other));
     }
+    if (!group.nodeId().equals(checkpoint.getNodeId())
+        && !VolumeJobs.isLost(state, group.nodeId())
+        && !checkpoint.getVolumesList().containsAll(group.volumes())) {
+      throw precondition(
+          "the replica has moved, and has a volume that the checkpoint lacks: first bring it back"
+              + " with \"skein volume move %s --to %s\"",
+          group.volumes().getFirst(), VolumeJobs.nodeName(state, checkpoint.getNodeId()));
+    }
     var draft =
         VolumeJob.newBuilder()
             .setId(id)

@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.model.Times;
@@ -18,6 +19,7 @@ import dev.skein.proto.v1.CheckpointVolumeRequest;
 import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RevertVolumeRequest;
+import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.IdSource;
@@ -177,6 +179,18 @@ class CheckpointRequestsTest {
 
     assertThat(job.getSourceNodeId()).isEqualTo("a");
     assertThat(world.slot("db", 1).getNodeId()).isEqualTo("z");
+  }
+
+  @Test
+  void aReplicaThatHasMovedWithAFurtherVolumeIsToldToComeBackFirst() throws Rejection {
+    var claims = take(of("db")).getFirst().getClaimsList();
+    moveToA();
+    var older =
+        VolumeCheckpoint.newBuilder().setNodeId("z").addVolumes("data").addAllClaims(claims);
+    var rules = new CheckpointRules(world.state(), world.now());
+
+    assertThatThrownBy(() -> rules.revert("back", older.build()))
+        .hasMessageContaining("skein volume move data --to ");
   }
 
   @Test

@@ -91,6 +91,7 @@ final class GuestAsRootTest {
       assertThat(guest.run("dig", "@10.0.1.1", "+short", "+time=20", transport, "web"))
           .isEqualTo("10.0.1.9\n");
     }
+    assertThat(guest.run("dig", "@10.0.1.1", "+short", "+time=20", "erp")).isEqualTo("10.0.1.2\n");
   }
 
   @Test

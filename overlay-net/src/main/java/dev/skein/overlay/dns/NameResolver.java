@@ -67,6 +67,17 @@ final class NameResolver {
         .map(records -> records.stream().distinct().toList());
   }
 
+  /// The asker's own addresses in its first network, if the question is for its host name.
+  static Optional<List<Record>> ownName(
+      List<Overlay> networks, String asker, String hostname, Record question) {
+    if (networks.isEmpty() || !question.getName().toString(true).equalsIgnoreCase(hostname)) {
+      return Optional.empty();
+    }
+    var first = networks.getFirst();
+    var own = first.endpoints().stream().filter(each -> each.getId().equals(asker)).toList();
+    return Optional.of(new NameResolver(first, asker, question, false).records(addresses(own)));
+  }
+
   private Optional<List<Record>> lookUp() {
     if (type == Type.PTR) {
       return reverse();

@@ -59,6 +59,7 @@ public final class NameServer implements AutoCloseable {
   private final DatagramChannel udp;
   private final ServerSocketChannel tcp;
   private final String taskId;
+  private final String guestName;
   private final Supplier<List<Overlay>> networks;
   private final Supplier<UpstreamDns> upstream;
   private final Semaphore pending = new Semaphore(PENDING_MAX);
@@ -68,14 +69,17 @@ public final class NameServer implements AutoCloseable {
 
   /// Starts to serve.
   ///
+  /// @param guestName a VM's host name, which the managers don't know if its disk has it; or ""
   /// @param networks the task's, as they are at each query
   public NameServer(
       Namespace namespace,
       String taskId,
+      String guestName,
       Supplier<List<Overlay>> networks,
       Supplier<UpstreamDns> upstream)
       throws IOException {
     this.taskId = taskId;
+    this.guestName = guestName;
     this.networks = networks;
     this.upstream = upstream;
     udp = namespace.call(() -> DatagramChannel.open(StandardProtocolFamily.INET));
@@ -219,7 +223,9 @@ public final class NameServer implements AutoCloseable {
     var offered = query.getOPT() == null ? 0 : query.getOPT().getPayloadSize();
     var bytesMax =
         stream ? Message.MAXLENGTH : Math.clamp(offered, PLAIN_DATAGRAM_BYTES, DATAGRAM_BYTES_MAX);
-    return NameResolver.answer(networks.get(), taskId, query.getQuestion())
+    var joined = networks.get();
+    return NameResolver.answer(joined, taskId, query.getQuestion())
+        .or(() -> NameResolver.ownName(joined, taskId, guestName, query.getQuestion()))
         .map(records -> answer(query, records, bytesMax));
   }
 

@@ -173,7 +173,8 @@ public final class NetworkSandbox {
       return;
     }
     if (names == null) {
-      names = new NameServer(namespace, id, () -> networks(table.get()), this::upstream);
+      var guestName = record.getGuest().getHostname();
+      names = new NameServer(namespace, id, guestName, () -> networks(table.get()), this::upstream);
     }
     if (leases == null && !GuestLinks.routed(record.getGuest()).isEmpty()) {
       leases = new DhcpServer(namespace, record.getGuest());

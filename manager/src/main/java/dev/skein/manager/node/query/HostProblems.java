@@ -71,9 +71,7 @@ public final class HostProblems {
         disks.stream().max(Comparator.comparingInt(FillingDisk::getUsedPercent)).orElseThrow();
     var cause = disks.stream().map(disk -> text(node, disk)).collect(Collectors.joining(" "));
     var repair =
-        ("On %s, \"du -x %s -d2 %s | sort -h | tail\" shows what uses it. Run \"skein image prune"
-             + " --all\" there, discard what \"skein volume checkpoints\" lists, or enlarge the"
-             + " disk.")
+        "On %s, \"du -x %s -d2 %s | sort -h | tail\" shows what uses it. Run \"skein image prune --all\" there, discard what \"skein volume checkpoints\" lists, or enlarge the disk."
             .formatted(node, worst.getInodes() ? "--inodes" : "-h", worst.getPath());
     var problem = Problems.degraded(PROBLEM_TYPE_DISK_FILLING, "node", node, cause, repair);
     if (disks.stream().anyMatch(FillingDisk::getFull)) {

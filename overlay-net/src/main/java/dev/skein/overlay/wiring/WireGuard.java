@@ -123,6 +123,8 @@ final class WireGuard {
         if (!node.host().links().contains(link())) {
           node.host().run(program, link());
         }
+        // The program goes on starting in the background, and ends if its link moves meanwhile.
+        node.host().run("wg", "show", link(), "listen-port");
         node.host().ip(List.of("link set %s netns %s".formatted(link(), namespace.file())));
       }
     }

@@ -15,9 +15,9 @@ import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Ova;
 import dev.skein.testing.ReleaseOnly;
+import dev.skein.worker.sandbox.BootSectors;
 import dev.skein.worker.sandbox.Guest;
 import dev.skein.worker.sandbox.Layers;
-import dev.skein.worker.vm.VmLab;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -434,7 +434,7 @@ abstract class VmStory extends ContainerLabStory {
   @ReleaseOnly(
       cheaper = {"VmRuntimeTest#aDiscBootsUntilTheDiskDoesUnlessItIsToComeFirst", "VmRulesTest"})
   void aMachineIsInstalledFromAnIsoMigratesWithItAndEjectsIt() throws Exception {
-    var iso = VmLab.installer(directory, VmLab.HALT);
+    var iso = BootSectors.installer(directory, BootSectors.HALT);
     importImage(iso, "setup:1");
     skein(
         "service create -d --name fresh --vm --memory 32m --stop-grace-period 1s"

@@ -16,6 +16,7 @@ import dev.skein.proto.v1.VmExportRequest;
 import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.runtime.container.ContainerLab;
+import dev.skein.worker.sandbox.BootSectors;
 import dev.skein.worker.vm.guest.ThawGuard;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.ByteArrayInputStream;
@@ -48,7 +49,7 @@ class VmCheckpointsTest {
   @BeforeAll
   static void open() throws Exception {
     lab = new VmLab();
-    var disk = VmLab.disk(HALT);
+    var disk = BootSectors.disk(HALT);
     disk[(int) MIB / 2] = 9;
     image = lab.image(disk);
   }

@@ -16,16 +16,15 @@ import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogStream;
+import dev.skein.worker.sandbox.BootSectors;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -33,16 +32,8 @@ import java.util.concurrent.TimeUnit;
 
 /// A runtime of virtual machines on a [ContainerLab], with guests that are only a boot sector.
 public final class VmLab {
-  /// Adds 1 to the first byte of the second sector, and prints it as a line on the serial port.
-  private static final String COUNT =
-      "31c08ed88ec0bb007eb9020030f6b80102cd13fe07b80103cd13baf8038a070430eeb00aee";
-
-  /// Copies the disc's second sector to the disk's first, and prints the line `D`.
-  private static final String INSTALL =
-      "31c08ed88ec0bb007eb90100ba8000b80103cd13baf803b044eeb00aee";
-
   /// What a guest does after it has counted its boot.
-  public static final String HALT = "f4ebfd";
+  public static final String HALT = BootSectors.HALT;
 
   public static final String POWER_OFF = "ba0406b80020ef" + HALT;
   static final String PANIC = "ba0505b001ee" + HALT;
@@ -108,28 +99,9 @@ public final class VmLab {
     return runtime.adopt();
   }
 
-  /// A raw disk of 1 MiB.
-  static byte[] disk(String ending) {
-    return ByteBuffer.allocate(1 << 20)
-        .put(HexFormat.of().parseHex(COUNT + ending))
-        .putShort(510, (short) 0x55aa)
-        .array();
-  }
-
-  /// Makes an ISO file that boots by BIOS, and installs a guest that counts its boots. The
-  /// installer and the guest both end with `ending`.
-  public static Path installer(Path directory, String ending) throws IOException {
-    var files = Files.createDirectories(directory.resolve("installer"));
-    var boot = ByteBuffer.allocate(2048).put(HexFormat.of().parseHex(INSTALL + ending));
-    Files.write(files.resolve("boot"), boot.put(512, disk(ending), 0, 512).array());
-    var iso = directory.resolve("installer.iso");
-    Layers.run("xorrisofs", "-quiet", "-b", "boot", "-no-emul-boot", "-o", iso + "", files + "");
-    return iso;
-  }
-
   /// Pushes an image with one disk, and returns its name.
   public String image(String ending) throws IOException {
-    return image(disk(ending));
+    return image(BootSectors.disk(ending));
   }
 
   String image(byte[] content) throws IOException {

@@ -18,6 +18,7 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.ContainerLab;
+import dev.skein.worker.sandbox.BootSectors;
 import dev.skein.worker.sandbox.Guest;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
@@ -86,7 +87,7 @@ class VmRuntimeTest {
   void aDiscBootsUntilTheDiskDoesUnlessItIsToComeFirst(String bus, @TempDir Path directory)
       throws Exception {
     var empty = lab.image(new byte[(int) MIB]);
-    var disc = lab.image(Files.readAllBytes(VmLab.installer(directory, POWER_OFF)));
+    var disc = lab.image(Files.readAllBytes(BootSectors.installer(directory, POWER_OFF)));
     var hardware = "disk_bus: DISK_BUS_" + bus;
     var kept = volume("installed-" + bus, "/", 8 * MIB);
     var discs =
@@ -271,7 +272,7 @@ class VmRuntimeTest {
       Files.createDirectories(file.getParent());
       Files.createFile(file);
     }
-    Files.write(upper.resolve("disk/new"), VmLab.disk(POWER_OFF));
+    Files.write(upper.resolve("disk/new"), BootSectors.disk(POWER_OFF));
     var layers = List.of(Layers.pack(lower), Layers.pack(upper));
     var image = lab.containers.registry.push("layered", "1", Map.of(), layers);
     assertThat(boots(task("layered", image, "", ""))).containsExactly("1");

@@ -218,9 +218,10 @@ final class StackStoryTest {
         .isEqualTo("same");
     assertThat(in("proxy_proxy", "stat -c %F /var/run/docker.sock")).isEqualTo("socket");
     assertThat(in("proxy_proxy", "echo ${PORT-unset}")).isEqualTo("unset");
+    // runc 1.1 now and then gives an exec the hard limit, so the task's own process is asked.
     var options =
-        "id -u; ulimit -n; sysctl -n net.core.somaxconn; grep -c legacy /etc/hosts; touch"
-            + " /scratch/a && ! touch /tmp/a";
+        "id -u; awk '/open files/ { print $4 }' /proc/1/limits; sysctl -n net.core.somaxconn; grep"
+            + " -c legacy /etc/hosts; touch /scratch/a && ! touch /tmp/a";
     assertThat(in("hardened_app", options).lines()).containsExactly("1000", "1000", "777", "1");
   }
 

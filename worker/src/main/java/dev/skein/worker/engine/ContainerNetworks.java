@@ -3,6 +3,7 @@ package dev.skein.worker.engine;
 import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNullElse;
 
+import dev.skein.host.process.Polling;
 import dev.skein.model.Networks;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.TaskAddressAndPorts;
@@ -15,6 +16,7 @@ import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.proto.v1.Node;
 import dev.skein.worker.local.BlockingCalls;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -159,6 +161,9 @@ public final class ContainerNetworks {
               .orElseThrow(() -> new IOException("the managers took the address back: try again"));
       require(answer.hasAttachment(), answer.getRefusal());
       obtained.put(entry.getKey(), answer.getAttachment());
+      // The managers send the network just after the address. Attaching fails if it never comes.
+      var network = answer.getAttachment().getNetworkId();
+      var _ = Polling.until(Duration.ofSeconds(ANSWER_SECONDS), () -> name(network) != null);
     }
     return obtained;
   }

@@ -79,7 +79,8 @@ abstract class OldServerStory extends ContainerLabStory {
     Await.until(
         "the server has booted, and answers at its address",
         BOOT,
-        () -> assertThat(inServer(BOOT_ID)).isNotEqualTo(formerBoot));
+        // A server that shuts down may give an empty answer.
+        () -> assertThat(inServer(BOOT_ID)).isNotIn("", formerBoot));
     assertThat(inServer(IDENTIFY)).isEqualTo(IDENTITY);
   }
 

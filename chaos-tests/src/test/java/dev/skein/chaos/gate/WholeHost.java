@@ -63,13 +63,8 @@ final class WholeHost {
   private Injection cutPower() throws IOException {
     lab.note("cut the power of all of " + node);
     var processes = stopAll();
-    var freezer = freezerOfDatabase();
     LabDisk.fail(node.data());
     DevNode.signal("KILL", processes);
-    // Under cgroup v1, a frozen process does not die.
-    if (freezer.filter(file -> file.endsWith("freezer.state") && isFrozen(file)).isPresent()) {
-      Files.writeString(freezer.get(), "THAWED");
-    }
     node.powerOff(processes);
     return node::start;
   }

@@ -2,6 +2,7 @@ package dev.skein.cli.dev;
 
 import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.host.cgroup.ContainmentDetector;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Polling;
@@ -215,6 +216,9 @@ public record DevNode(String name, String address, Path directory) {
       var command = new ArrayList<>(List.of("/bin/sh", "-c", "kill -s \"$0\" \"$@\" 2>&1", signal));
       pids.forEach(pid -> command.add(Long.toString(pid)));
       Programs.succeeds(command.toArray(String[]::new));
+      if (signal.equals("KILL")) {
+        ContainmentDetector.killFrozen(pids);
+      }
     }
   }
 

@@ -134,8 +134,13 @@ final class CgroupV1 implements ProcessContainment {
 
   @Override
   public boolean kill(String taskId, @Nullable ProcessId main) throws IOException {
-    var state = directory(FREEZER, taskId).resolve("freezer.state");
-    if (processes(taskId, main).isEmpty()) {
+    return kill(directory(FREEZER, taskId));
+  }
+
+  /// Kills all processes of a freezer's cgroup, and leaves it thawed. False if it has none.
+  static boolean kill(Path cgroup) throws IOException {
+    var state = cgroup.resolve("freezer.state");
+    if (CgroupDirectories.processes(cgroup).isEmpty()) {
       return false;
     }
     // Frozen processes can't fork, and their numbers can't be reused. A process that the kernel
@@ -143,7 +148,7 @@ final class CgroupV1 implements ProcessContainment {
     CgroupDirectories.write(state, "FROZEN");
     try {
       Polling.until(FREEZE_LIMIT, () -> Files.readString(state).strip().equals("FROZEN"));
-      for (var pid : processes(taskId, main)) {
+      for (var pid : CgroupDirectories.processes(cgroup)) {
         Signals.send(pid, Signal.KILL);
       }
     } finally {

@@ -1,5 +1,6 @@
 package dev.skein.host.cgroup;
 
+import dev.skein.host.process.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -9,6 +10,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +27,10 @@ public final class ContainmentDetector {
 
   /// Begins the names of the cgroups that [#separate] makes.
   private static final String SEPARATE = TOP + "-process-";
+
+  /// Finds a task's cgroup in a line of `/proc/PID/cgroup`.
+  private static final Pattern TASK_FREEZER =
+      Pattern.compile("[0-9]+:[^:]*freezer[^:]*:/(" + TOP + "/[^/]+/[^/]+)");
 
   private ContainmentDetector() {}
 
@@ -94,6 +100,35 @@ public final class ContainmentDetector {
         CgroupDirectories.write(cgroup.resolve("cgroup.procs"), Long.toString(pid));
       } catch (IOException e) {
         LOG.debug("process {} keeps its cgroup in {}", pid, point, e);
+      }
+    }
+  }
+
+  /// Kills the frozen tasks that these processes belong to. Under cgroup v1, a frozen process does
+  /// not die of a signal.
+  public static void killFrozen(List<Long> pids) throws IOException {
+    var freezer = controllers(Files.readAllLines(MOUNTS)).get(CgroupV1.FREEZER);
+    if (freezer == null) {
+      return;
+    }
+    for (var pid : pids) {
+      for (var line : ProcFs.table(pid + "/cgroup")) {
+        var task = TASK_FREEZER.matcher(line);
+        if (task.lookingAt()) {
+          killIfFrozen(freezer.resolve(task.group(1)));
+        }
+      }
+    }
+  }
+
+  private static void killIfFrozen(Path cgroup) throws IOException {
+    try {
+      if (!Files.readString(cgroup.resolve("freezer.state")).startsWith("THAWED")) {
+        CgroupV1.kill(cgroup);
+      }
+    } catch (IOException e) {
+      if (Files.exists(cgroup)) {
+        throw e;
       }
     }
   }

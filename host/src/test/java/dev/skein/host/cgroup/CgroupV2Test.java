@@ -1,6 +1,7 @@
 package dev.skein.host.cgroup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Polling;
@@ -103,6 +104,28 @@ class CgroupV2Test {
                   return !Files.exists(daemon);
                 }))
         .isTrue();
+  }
+
+  @Test
+  void v1KillsAFrozenTaskWholeAndSparesOneThatRuns() throws Exception {
+    var found = ContainmentDetector.v1(mounts(), daemonId);
+    assumeTrue(found.isPresent(), "the machine has no freezer of version 1");
+    var containment = found.get();
+    containment.create("task", CgroupLimits.NONE);
+    try {
+      var freezer = containment.freezer("task").orElseThrow();
+      var process = startIn(freezer.control().getParent());
+      ContainmentDetector.killFrozen(List.of(process.pid()));
+      assertThat(containment.processes("task", null)).hasSize(21);
+
+      Files.writeString(freezer.control(), freezer.frozen());
+      ContainmentDetector.killFrozen(List.of(process.pid()));
+      assertThat(Polling.until(LIMIT, () -> containment.processes("task", null).isEmpty())).isTrue();
+    } finally {
+      containment.killAll("task", null, LIMIT);
+      containment.remove("task");
+      containment.tidy();
+    }
   }
 
   @Test

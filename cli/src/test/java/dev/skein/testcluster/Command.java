@@ -32,7 +32,14 @@ public final class Command {
       var process = builder.start();
       try {
         if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
-          throw new AssertionError(String.join(" ", line) + " does not end");
+          process.descendants().forEach(ProcessHandle::destroyForcibly);
+          throw new AssertionError(
+              "%s has not ended after %d s:%n%s%s"
+                  .formatted(
+                      String.join(" ", line),
+                      PATIENCE_SECONDS,
+                      Files.readString(out, UTF_8),
+                      Files.readString(err, UTF_8)));
         }
       } finally {
         process.destroyForcibly();

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,21 +25,13 @@ import org.junit.jupiter.api.io.TempDir;
 @ReleaseOnly(cheaper = "DeadMansSwitchTest", gateRows = "cut off a worker")
 class HostPartitionStoryTest {
 
-  private static final String EXPERIMENT =
+  private static final String FILTERS =
       """
-      apiVersion: chaos/v1
-      title: A worker is cut off, and more
-      workload: {clients: 1, keys: 4, rate: 10/s, services: 1, replicas: 2}
-      method:
-        - {at: 1s, fault: task.hang, target: worker, for: 2s}
-        - {at: 5s, fault: task.kill, target: worker}
-        - {at: 8s, fault: partition, target: worker, for: 12s}
-        - {at: 24s, fault: loss, target: worker, for: 3s, options: {percent: 10}}
-        - {at: 31s, fault: reset, target: worker, for: 3s}
-        - {at: 38s, fault: partition.out, target: worker, for: 3s}
-        - {at: 45s, fault: partition.in, target: worker, for: 3s}
-        - {at: 52s, fault: crash, target: worker, for: 3s}
-      verify: [linearizable, no_lost_ack, converged<120s]
+      {at: 1s, fault: partition, target: worker, for: 12s},
+        {at: 17s, fault: loss, target: worker, for: 3s, options: {percent: 10}},
+        {at: 24s, fault: reset, target: worker, for: 3s},
+        {at: 31s, fault: partition.out, target: worker, for: 3s},
+        {at: 38s, fault: partition.in, target: worker, for: 3s}\
       """;
 
   @TempDir private Path directory;
@@ -52,6 +45,19 @@ class HostPartitionStoryTest {
     return Script.run(Launcher.script(), environment, all);
   }
 
+  private String experiment(String steps) throws IOException {
+    var text =
+        """
+        apiVersion: chaos/v1
+        title: A worker has faults
+        workload: {clients: 1, keys: 4, rate: 10/s, services: 1, replicas: 2}
+        method: [%s]
+        verify: [linearizable, no_lost_ack, converged<120s]
+        """
+            .formatted(steps);
+    return Files.writeString(directory.resolve("cut.yaml"), text).toString();
+  }
+
   private static String tables(LabNode node) throws IOException, InterruptedException {
     var process = new ProcessBuilder(node.inside("nft", "list", "tables")).start();
     var text = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -61,7 +67,7 @@ class HostPartitionStoryTest {
 
   @Test
   void aNodeIsCutOffByItsOwnPacketFilterAndHealedByItsOwnClock() throws Exception {
-    var file = Files.writeString(directory.resolve("cut.yaml"), EXPERIMENT).toString();
+    var file = experiment(FILTERS);
     try (var lab = TestLab.create(Launcher.script(), TestLab.Plan.of(1, 1))) {
       var manager = lab.node("m1");
       var worker = lab.node("w1");
@@ -87,10 +93,16 @@ class HostPartitionStoryTest {
           .contains("PASSED")
           .contains("partition at w1 has ended", "partition.in at w1 has ended")
           .contains("partition.out at w1 has ended", "loss at w1 has ended")
-          .contains("reset at w1 has ended", "task.hang at w1 has ended", "crash at w1 has ended")
-          .contains("task.kill at w1")
+          .contains("reset at w1 has ended")
           .doesNotContain("skipped", "failed");
       assertThat(tables(worker)).doesNotContain("skein_fault");
+      // These would also hit the job of an earlier fault that ends late, so each has its own run.
+      for (var fault : List.of("task.hang, for: 2s", "task.kill", "crash, for: 3s")) {
+        var alone = experiment("{at: 1s, target: worker, fault: %s}".formatted(fault));
+        assertThat(skein(manager, "chaos", "run", alone).ok().text())
+            .contains("PASSED", fault.replaceFirst(",.*", "") + " at w1")
+            .doesNotContain("skipped", "failed");
+      }
       assertThat(skein(manager, "service", "ls", "-q").ok().text()).isEmpty();
     }
   }

@@ -125,13 +125,10 @@ class VolumeExercisesStoryTest {
   @Order(4)
   void aDatabaseFailsOverAndItsLastRecordsAreRescued() throws Exception {
     skein("chaos exercise start database-fails-over --seed 1").ok();
+    // The volumes of the earlier exercises are listed with the same replica.
     var volume =
-        awaitText("volume ls --cluster --format {{.Name}},{{.Replicas}}", ",exercise-db.1")
-            .lines()
-            .filter(line -> line.endsWith(",exercise-db.1"))
-            .findFirst()
-            .orElseThrow()
-            .split(",", -1)[0];
+        awaitText("service inspect exercise-db", "records-")
+            .replaceFirst("(?s).*(records-[0-9]+).*", "$1");
     skein(SUBMIT + " --predict 30").ok();
     awaitText("node ls", "Down");
     awaitText(SUBMIT, "the database does not answer");

@@ -120,7 +120,8 @@ class CgroupV2Test {
 
       Files.writeString(freezer.control(), freezer.frozen());
       ContainmentDetector.killFrozen(List.of(process.pid()));
-      assertThat(Polling.until(LIMIT, () -> containment.processes("task", null).isEmpty())).isTrue();
+      assertThat(Polling.until(LIMIT, () -> containment.processes("task", null).isEmpty()))
+          .isTrue();
     } finally {
       containment.killAll("task", null, LIMIT);
       containment.remove("task");

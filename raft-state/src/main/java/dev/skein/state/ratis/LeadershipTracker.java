@@ -43,12 +43,34 @@ final class LeadershipTracker implements AutoCloseable {
     post(
         () -> {
           // The step-down may have been noticed before the readiness.
-          if (leadingTerm != term && stillLeading.test(term)) {
+          if (leadingTerm != term && !failed && !removed && stillLeading.test(term)) {
             lose();
-            leadingTerm = term;
-            listener.becameLeader(term);
+            lead(term);
           }
         });
+  }
+
+  private void lead(long term) {
+    leadingTerm = term;
+    try {
+      listener.becameLeader(term);
+    } catch (RuntimeException e) {
+      if (!stillLeading.test(term)) {
+        throw e;
+      }
+      // A leader that has begun only some of its work would look healthy, and keep others from it.
+      failed(e);
+    }
+  }
+
+  /// Detects a missed gain of leadership: a sole member may be elected before its start has
+  /// returned, and [#stillLeading] knows of no leadership until then.
+  ///
+  /// @param term in which Ratis is a ready leader
+  void checkReady(long term) {
+    if (leadingTerm != term) {
+      ready(term);
+    }
   }
 
   void lost() {

@@ -141,6 +141,10 @@ final class RaftHealthWatch implements AutoCloseable {
     if (storage.hangs(log.stored(), log.next() - 1, now) && division.getInfo().isLeader()) {
       giveUpLeadership(log.stored());
     }
+    long term = division.getInfo().getCurrentTerm();
+    if (division.getInfo().isLeaderReady()) {
+      leadership.checkReady(term);
+    }
     String leader = RaftMembership.name(division.getInfo().getLeaderId());
     leadership.checkLeader(leader);
     if (leader != null) {

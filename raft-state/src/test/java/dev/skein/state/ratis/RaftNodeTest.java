@@ -20,6 +20,8 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -103,6 +105,33 @@ final class RaftNodeTest {
 
       cluster.put("a", "1");
       assertThat(leader.node.term()).isGreaterThan(term);
+    }
+  }
+
+  @Test
+  void aSoleMemberThatIsElectedBeforeItsStartReturnsIsToldThatItLeads() throws Exception {
+    // Ratis logs here, on the starting thread, once its group runs and its port is open.
+    Logger listening = Logger.getLogger("org.apache.ratis.grpc.server.GrpcServicesImpl");
+    try (TestCluster cluster = new TestCluster(root, "c1")) {
+      RaftMember self = TestCluster.reserve("m1");
+      Member sole = new Member(cluster.config(self, List.of(self)), cluster.keyring);
+      cluster.members.put(self.id(), sole);
+      Thread starter = Thread.currentThread();
+      listening.setFilter(
+          _ -> {
+            if (Thread.currentThread() == starter) {
+              TestCluster.await("the leader's first entry", () -> sole.node.appliedIndex() >= 0);
+            }
+            return false;
+          });
+      listening.setLevel(Level.INFO);
+      sole.node.start();
+      assertThat(sole.node.isLeader()).as("the election came first").isTrue();
+
+      TestCluster.await("the event", () -> sole.events.contains("leader " + sole.node.term()));
+    } finally {
+      listening.setLevel(null);
+      listening.setFilter(null);
     }
   }
 

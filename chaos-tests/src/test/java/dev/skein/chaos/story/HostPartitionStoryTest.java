@@ -99,8 +99,9 @@ class HostPartitionStoryTest {
       // These would also hit the job of an earlier fault that ends late, so each has its own run.
       for (var fault : List.of("task.hang, for: 2s", "task.kill", "crash, for: 3s")) {
         var alone = experiment("{at: 1s, target: worker, fault: %s}".formatted(fault));
+        var told = fault.replaceFirst(",.*", "") + " at w1";
         assertThat(skein(manager, "chaos", "run", alone).ok().text())
-            .contains("PASSED", fault.replaceFirst(",.*", "") + " at w1")
+            .contains("PASSED", fault.contains("for:") ? told + " has ended" : told)
             .doesNotContain("skipped", "failed");
       }
       assertThat(skein(manager, "service", "ls", "-q").ok().text()).isEmpty();

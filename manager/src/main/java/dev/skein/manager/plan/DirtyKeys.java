@@ -94,6 +94,19 @@ public final class DirtyKeys {
     }
   }
 
+  /// Marks the other's keys. That is never [#everything]: the planners keep what they know.
+  public void markAll(DirtyKeys other) {
+    services.addAll(other.services);
+    nodes.addAll(other.nodes);
+    slots.addAll(other.slots);
+    tasks.addAll(other.tasks);
+    cluster |= other.cluster;
+    superseded |= other.superseded();
+    images |= other.images();
+    stacks |= other.stacks();
+    volumeJobs |= other.volumeJobs();
+  }
+
   private void mark(Task task) {
     var slot = Slot.of(task);
     tasks.add(task.getId());

@@ -110,7 +110,7 @@ public final class SimulatedCluster {
     this.hasNetworks = SimulatedNetworks.areIn(seed);
     this.chance = new Chance(random.split());
     this.ids = new IdSource(random.split());
-    this.log = new SimulatedLog(time, chance);
+    this.log = new SimulatedLog(time, chance, seed);
     this.user = new SimulatedUser(this, chance, ids);
     this.volumeJobs = new SimulatedVolumeJobs(this, chance, ids, seed);
     this.machines = new SimulatedVms(this, chance, ids);

@@ -108,6 +108,13 @@ class SimulatedClusterTest {
   }
 
   @ParameterizedTest
+  @ValueSource(ints = {0, 100, SimulatedVms.SEEDS_START, SimulatedStandbys.SEEDS_START, 200})
+  void allInvariantsHoldThoughManyPlansConflict(int first) {
+    var failures = Simulate.failures(SimulatedLog.CONTESTED_FROM + first, 3, _ -> {});
+    assertThat(failures.stream().map(Simulate.Failure::text)).isEmpty();
+  }
+
+  @ParameterizedTest
   @ValueSource(longs = {5, SimulatedStandbys.SEEDS_START})
   void aSeedReplaysEveryCommitExactly(long seed) {
     assertThat(commits(seed)).hasSizeGreaterThan(100).isEqualTo(commits(seed));

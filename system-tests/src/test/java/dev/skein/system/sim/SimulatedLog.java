@@ -2,6 +2,8 @@ package dev.skein.system.sim;
 
 import dev.skein.manager.session.dispatch.ProposalOutcome;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Service;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.InMemoryStore;
@@ -16,6 +18,11 @@ import java.util.function.Consumer;
 /// changes, some of the pending proposals are still committed and the others are lost; the old
 /// leader learns neither.
 final class SimulatedLog {
+  /// From this seed on, the planners' sets often conflict.
+  static final int CONTESTED_FROM = 10_000;
+
+  private static final int CONTESTED_ONE_IN = 5;
+
   private final SimulatedTime time;
   private final Chance chance;
   private final InMemoryStore store = new InMemoryStore();
@@ -23,11 +30,13 @@ final class SimulatedLog {
   private final ArrayDeque<Entry> underWay = new ArrayDeque<>();
   private final List<Consumer<Commit>> readers = new ArrayList<>();
   private final List<Consumer<Commit>> followers = new ArrayList<>();
+  private final boolean contested;
   private long term;
 
   private record Entry(long term, ChangeSet set, Consumer<ProposalOutcome> outcome) {}
 
-  SimulatedLog(SimulatedTime time, Chance chance) {
+  SimulatedLog(SimulatedTime time, Chance chance, long seed) {
+    this.contested = seed >= CONTESTED_FROM;
     this.time = time;
     this.chance = chance;
   }
@@ -70,6 +79,16 @@ final class SimulatedLog {
     }
     underWay.add(new Entry(ofTerm, set, outcome));
     time.after(chance.micros(300, 5_000), () -> commitNext(ofTerm));
+  }
+
+  /// Proposes a set of the planners. On a busy cluster, such a set often has an object that a user
+  /// has just changed, and all other changes of the set are refused with it.
+  void proposePlan(long ofTerm, ChangeSet set, Consumer<ProposalOutcome> outcome) {
+    var proposed = set.toBuilder();
+    if (contested && chance.in(CONTESTED_ONE_IN)) {
+      proposed.addChanges(ChangeSets.update(Service.newBuilder().setId("missing").build()));
+    }
+    propose(ofTerm, proposed.build(), outcome);
   }
 
   private void commitNext(long ofTerm) {

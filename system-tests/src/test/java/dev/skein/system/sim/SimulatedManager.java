@@ -272,13 +272,16 @@ final class SimulatedManager {
     }
     inFlight = sets.size();
     for (var set : sets) {
-      log.propose(term, set, this::planned);
+      log.proposePlan(term, set, this::planned);
     }
   }
 
   private void planned(ProposalOutcome outcome) {
     if (dead) {
       return;
+    }
+    if (outcome instanceof ProposalOutcome.Conflicting) {
+      control.conflicted();
     }
     inDoubt |= outcome instanceof ProposalOutcome.Unavailable;
     if (--inFlight == 0) {

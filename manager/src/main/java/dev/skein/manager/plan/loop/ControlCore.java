@@ -32,7 +32,8 @@ import org.jspecify.annotations.Nullable;
 /// begun that is no longer wanted.
 ///
 /// The caller proposes the result of [#plan]. It plans again only when all outcomes are known and
-/// their commits were passed to [#observe]. Owned by one thread.
+/// their commits were passed to [#observe]. If the log has refused a set, the caller calls
+/// [#conflicted] first. Owned by one thread.
 public final class ControlCore {
   /// Maximum lead of an earlier leader's clock that this leader adopts, to keep tasks in order.
   static final Duration CLOCK_SKEW_MAX = RecordedWait.AHEAD_MAX;
@@ -46,6 +47,8 @@ public final class ControlCore {
   private final Map<DirtyKey, Instant> alarmOf = new HashMap<>();
   private ClusterState state;
   private DirtyKeys dirty;
+  // What the latest round has examined; null unless that round has sets to propose.
+  private @Nullable DirtyKeys examined;
   private final SlotBacklog backlog = new SlotBacklog();
   private final ObjectSizeGuard sizes = new ObjectSizeGuard();
   // The latest time written by an earlier leader; null once [#time] has used it.
@@ -107,11 +110,12 @@ public final class ControlCore {
   ///
   /// @param clock the caller's clock
   /// @return sets to propose in order; empty when nothing examined needs a change. [#hasWork] tells
-  ///     whether there is more.
+  ///   whether there is more.
   /// @throws IllegalStateException if a planner's changes do not fit the state it was given
   public List<ChangeSet> plan(Instant clock) {
     notice(clock);
     var now = time(clock);
+    examined = null;
     while (!alarms.isEmpty() && !now.isBefore(alarms.firstKey())) {
       for (var key : alarms.pollFirstEntry().getValue()) {
         alarmOf.remove(key);
@@ -147,7 +151,19 @@ public final class ControlCore {
         }
       }
     }
-    return merge.toSets(now);
+    var sets = merge.toSets(now);
+    examined = sets.isEmpty() ? null : changed;
+    return sets;
+  }
+
+  /// Records that the log has refused a set of the latest round, whose keys are examined again. The
+  /// objects of the set would not suffice: a running task does not show that its service was
+  /// removed or scaled down.
+  public void conflicted() {
+    if (examined != null) {
+      dirty.markAll(examined);
+      examined = null;
+    }
   }
 
   /// Examines everything again if the clock was set back: the alarms' times would not come soon.

@@ -47,7 +47,7 @@ public final class ControlLoop implements AutoCloseable {
   ///
   /// @param planners creates new planners in running order, see [Planners]
   /// @param onBug called on the loop's thread when a planner failed; the process should end rather
-  ///     than leave the cluster without planning
+  ///   than leave the cluster without planning
   public ControlLoop(
       ClusterStore store,
       Supplier<List<Planner>> planners,
@@ -164,8 +164,8 @@ public final class ControlLoop implements AutoCloseable {
       try {
         await(outcome);
       } catch (StoreException.ConflictException conflict) {
-        // The affected objects are examined again on the newer state.
         LOG.debug("Planning again: {}", conflict.getMessage());
+        core.conflicted();
       } catch (StoreException.TooLargeException refused) {
         // The core keeps to the limits. If it errs, every other leader would err too.
         LOG.error("The log refused a part of a plan: {}", refused.getMessage());

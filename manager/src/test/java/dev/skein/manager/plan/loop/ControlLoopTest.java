@@ -8,6 +8,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.Planner;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.TaskState;
@@ -128,6 +129,34 @@ class ControlLoopTest {
       await(assigned(2));
     }
     assertThat(store.conflicts).hasValue(0);
+  }
+
+  @Test
+  void aConflictLosesNeitherAScaleDownNorARemoval() throws Exception {
+    create(2);
+    try (var loop = loop()) {
+      loop.start();
+      await(assigned(2));
+      // The loop is past its first look at everything once it has planned for a later commit.
+      commit(ChangeSets.create(aService(replicated("other", 1))));
+      await(assigned(3));
+
+      var web = store.state().service("web").toBuilder();
+      web.getSpecBuilder().getModeBuilder().getReplicatedBuilder().setReplicas(1);
+      store.conflicts.set(1);
+      commit(ChangeSets.update(web.build()));
+      await(wanted(2));
+
+      var other = store.state().service("other").toBuilder().setPendingDelete(true);
+      store.conflicts.set(1);
+      commit(ChangeSets.update(other.build()));
+      await(wanted(1));
+    }
+    assertThat(store.conflicts).hasValue(0);
+  }
+
+  private static Predicate<ClusterState> wanted(int count) {
+    return state -> state.tasks().values().stream().filter(TaskStates::wantsToRun).count() == count;
   }
 
   @Test

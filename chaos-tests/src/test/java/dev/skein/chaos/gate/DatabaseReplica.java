@@ -92,7 +92,7 @@ record DatabaseReplica(TestLab lab, String name) {
     }
   }
 
-  /// Creates the service, and waits until it runs.
+  /// Creates the service, for the owner alone until [#addStandby].
   ///
   /// @param slowLastRound whether the replica writes a large file when it stops
   static DatabaseReplica create(TestLab lab, LabNode owner, LabNode standby, boolean slowLastRound)
@@ -124,13 +124,6 @@ record DatabaseReplica(TestLab lab, String name) {
         """
             .formatted(replica.name, slowLastRound ? BALLAST_BYTES : 0, template, owner),
         words.toArray(String[]::new));
-    lab.await(ClusterCondition.converged(replica.name), SOON);
-    replica.skein(
-        """
-        service update --detach --constraint-rm node.hostname==%s --standby --standby-every 1s \
-        --standby-failover --standby-freeze-limit 20s %s\
-        """
-            .formatted(owner, replica.name));
     return replica;
   }
 
@@ -151,8 +144,15 @@ record DatabaseReplica(TestLab lab, String name) {
         .toList();
   }
 
-  /// Waits until it has a standby, and returns that job.
-  LabJob awaitStandby() throws IOException {
+  /// Waits until the replica runs, gives it a standby, and returns that job.
+  LabJob addStandby(LabNode owner) throws IOException {
+    lab.await(ClusterCondition.converged(name), SOON);
+    skein(
+        """
+        service update --detach --constraint-rm node.hostname==%s --standby --standby-every 1s \
+        --standby-failover --standby-freeze-limit 20s %s\
+        """
+            .formatted(owner, name));
     var ids = new ArrayList<String>();
     lab.await(
         name + " has a standby",

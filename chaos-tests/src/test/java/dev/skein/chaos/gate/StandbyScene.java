@@ -30,7 +30,13 @@ final class StandbyScene implements AutoCloseable {
     this.owner = owner;
     this.standby = standby;
     replica = DatabaseReplica.create(lab, owner, standby, slowLastRound);
-    job = replica.awaitStandby();
+    try {
+      job = replica.addStandby(owner);
+    } catch (IOException e) {
+      // Its host ports would break all later rows too.
+      lab.remove(replica.name());
+      throw e;
+    }
     receiver = AlertReceiver.ofProblems(lab, Duration.ofSeconds(1));
     writers = new RowWriters(lab, owner, standby);
     lab.note(

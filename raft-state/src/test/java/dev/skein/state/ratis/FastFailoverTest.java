@@ -40,8 +40,13 @@ final class FastFailoverTest {
   static final class Mortal {
     private Mortal() {}
 
-    public static void main(String[] words) throws IOException {
+    public static void main(String[] words) throws Exception {
       patient(Path.of(words[0])).start(RaftMember.parse(words[1], words[2]), List.of());
+      // A request for votes has a second, and a lost election would not be repeated for an hour.
+      // On a busy machine, a process's first call takes longer, so a group of its own makes that.
+      try (TestCluster warm = patient(Path.of(words[0], "warm"))) {
+        grow(warm, 2);
+      }
       IO.println("started");
       var _ = System.in.readAllBytes();
       Runtime.getRuntime().halt(0);

@@ -88,6 +88,9 @@ abstract class ProjectDataStory extends ContainerLabStory {
     skein("service scale keep_db=0");
     var node = new Cli("unix://" + lab.node(home).socket());
     node.ok("volume", "prune", "--force");
+    // For the next step. No command shows when a node has told the managers of an empty volume,
+    // but w1 takes part in the move below, and reports all its volumes after each change.
+    new Cli("unix://" + lab.node("w1").socket()).ok("volume", "create", "keep_data");
     lab.node(home).kill();
     lab.node(home).start();
     skein("stack deploy -c ? keep", file("db", "c", "/db"));
@@ -101,7 +104,6 @@ abstract class ProjectDataStory extends ContainerLabStory {
   @Order(3)
   @ReleaseOnly(cheaper = "ProjectDataTest")
   void aServiceFindsAVolumeMadeByHandAndItsSuccessorFindsTheData() throws Exception {
-    new Cli("unix://" + lab.node("w1").socket()).ok("volume", "create", "keep_data");
     skein("stack deploy --prune -c ? keep", file("old", "d", "data:/db"));
     assertThat(skein("service ps --format {{.Node}} keep_old")).isEqualTo("w1");
 

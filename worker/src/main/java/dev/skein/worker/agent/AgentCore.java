@@ -448,6 +448,7 @@ public final class AgentCore {
   private static boolean isWorthSaving(WorkerTask before, WorkerTask after) {
     return before.desired() != after.desired()
         || before.gone() != after.gone()
+        || !before.status().getGuest().equals(after.status().getGuest())
         || !before.status().getRouteProbesList().equals(after.status().getRouteProbesList())
         || (before.state() != after.state()
             && !TaskStates.isBefore(after.state(), TaskState.TASK_STATE_RUNNING));

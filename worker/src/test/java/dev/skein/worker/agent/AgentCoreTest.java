@@ -13,6 +13,7 @@ import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
@@ -108,6 +109,26 @@ final class AgentCoreTest {
             .orElseThrow();
     manager(
         DispatcherMessage.newBuilder().setStatusAck(TaskStatusAck.newBuilder().setSequence(last)));
+  }
+
+  @Test
+  void theNextAgentReportsWhatWasLastSeenOfAGuest() {
+    accepted("s1");
+    assignments(Assignments.Type.TYPE_COMPLETE, 0, task("vm"));
+    run("vm");
+    var seen = GuestReport.newBuilder().setBootFailure("No bootable device").build();
+    on(new AgentEvent.OfTask("vm", new TaskEvent.GuestSeen(seen)));
+
+    var saved =
+        effects.stream()
+            .filter(AgentEffect.SaveTask.class::isInstance)
+            .map(effect -> ((AgentEffect.SaveTask) effect).task())
+            .toList();
+    var next = new AgentCore(List.of());
+    next.recover(List.of(saved.getLast()), Map.of("vm", new TaskEvent.Started(1, List.of())), NOW);
+
+    var hello = next.hello(NodeDescription.getDefaultInstance(), "");
+    assertThat(hello.getTasks(0).getStatus().getGuest()).isEqualTo(seen);
   }
 
   @Test

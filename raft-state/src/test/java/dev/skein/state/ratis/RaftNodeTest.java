@@ -118,15 +118,15 @@ final class RaftNodeTest {
       cluster.members.put(self.id(), sole);
       Thread starter = Thread.currentThread();
       listening.setFilter(
-          _ -> {
-            if (Thread.currentThread() == starter) {
+          line -> {
+            if (Thread.currentThread() == starter && line.getMessage().contains("listening on")) {
               TestCluster.await("the leader's first entry", () -> sole.node.appliedIndex() >= 0);
             }
             return false;
           });
       listening.setLevel(Level.INFO);
       sole.node.start();
-      assertThat(sole.node.isLeader()).as("the election came first").isTrue();
+      assertThat(sole.node.appliedIndex()).as("the election came first").isNotNegative();
 
       TestCluster.await("the event", () -> sole.events.contains("leader " + sole.node.term()));
     } finally {

@@ -213,6 +213,7 @@ public final class LabNode implements FaultableHost {
             name() + " does not end, or its disk stays in use",
             () -> {
               DevNode.signal("KILL", processes);
+              DevNode.signal("KILL", node.programs());
               node.signalDaemon("KILL");
               return !isRunning() && unmounts();
             });

@@ -196,13 +196,22 @@ public record DevNode(String name, String address, Path directory) {
   }
 
   /// Sends a signal to the daemon, its HTTP proxy and all its tasks' processes, as if to the whole
-  /// machine.
+  /// machine. `KILL` also ends the daemon's [#programs].
   public void signalAll(String signal) throws IOException {
     var pids = new ArrayList<Long>();
     process().map(ProcessHandle::pid).ifPresent(pids::add);
     pids.addAll(TaskProcesses.of(data()));
     pids.addAll(TaskLeftovers.proxies(data()));
+    if (signal.equals("KILL")) {
+      pids.addAll(programs());
+    }
     signal(signal, pids);
+  }
+
+  /// The processes that the running daemon has started. Some outlive it and keep its disk in use:
+  /// restic first tries to remove its lock, for minutes if the repository does not answer.
+  public List<Long> programs() throws IOException {
+    return process().stream().flatMap(ProcessHandle::descendants).map(ProcessHandle::pid).toList();
   }
 
   /// Sends a signal to the daemon alone.

@@ -150,9 +150,11 @@ public record NodeIsolation(String hub) {
     return Programs.succeeds("mountpoint", "-q", node.data().toString());
   }
 
-  /// Undoes [#add].
+  /// Undoes [#add]. The kernel frees the disk when the last process has stopped using it.
   void remove(DevNode node) throws IOException {
-    unmount(node);
+    if (isMounted(node)) {
+      Programs.output("umount", "--lazy", node.data().toString());
+    }
     delete(namespace(node.name()));
   }
 

@@ -103,6 +103,11 @@ public final class TestLab extends Lab implements AutoCloseable {
   ///
   /// @param launcher the `skein` script
   public static TestLab create(Path launcher, Plan plan) throws IOException {
+    return create(launcher, plan, DevCluster.LAB_DISK);
+  }
+
+  /// As the shorter form, with disks of another size.
+  public static TestLab create(Path launcher, Plan plan, String diskSize) throws IOException {
     sweep(launcher);
     var root = Files.createTempDirectory(ROOTS, ROOT_PREFIX);
     var self = ProcessHandle.current();
@@ -117,7 +122,17 @@ public final class TestLab extends Lab implements AutoCloseable {
           plan.workers(),
           plan.isolated(),
           plan.swarm(),
-          node -> prepare(plan, node, sandbox));
+          new DevCluster.Setup() {
+            @Override
+            public Map<String, String> prepare(DevNode node) throws IOException {
+              return TestLab.prepare(plan, node, sandbox);
+            }
+
+            @Override
+            public String diskSize() {
+              return diskSize;
+            }
+          });
       for (var node : cluster.nodes()) {
         if (plan.clocks()) {
           FakeClocks.reset(clock(node));

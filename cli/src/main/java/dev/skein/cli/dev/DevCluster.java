@@ -41,6 +41,9 @@ public final class DevCluster {
   /// Maximum number of nodes.
   public static final int NODES_MAX = 50;
 
+  /// The usual size of a lab node's disk, as `truncate` takes it.
+  public static final String LAB_DISK = "1G";
+
   /// Nodes that share the machine's network have addresses from `127.77.0.1`, a range that other
   /// programs rarely use. The next cluster on the machine starts at `127.77.1.1`.
   private static final String LOOPBACK = DevClusterFinder.LOOPBACK;
@@ -163,6 +166,11 @@ public final class DevCluster {
   public interface Setup {
     /// Returns the variables for the node's daemon.
     Map<String, String> prepare(DevNode node) throws IOException;
+
+    /// The size of the node's disk in a cluster from which nothing leads out.
+    default String diskSize() {
+      return LAB_DISK;
+    }
   }
 
   /// As the longer form, with the defaults of the swarm and the daemons.
@@ -246,7 +254,7 @@ public final class DevCluster {
       node.create(Map.of());
       if (layout.isolates()) {
         // Applications keep their volumes on the disk; experiments only fill it.
-        var disk = layout == Layout.CONNECTED ? "20G" : "1G";
+        var disk = layout == Layout.CONNECTED ? "20G" : setup.diskSize();
         NodeIsolation.of(root).add(node, network + NodeIsolation.ROUTER, disk);
       }
       node.create(setup.prepare(node));

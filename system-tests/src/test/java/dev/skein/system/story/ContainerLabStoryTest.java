@@ -28,9 +28,9 @@ final class ContainerLabStoryTest {
   static void start() throws IOException {
     var patient =
         JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 20000000000}}").getAsJsonObject();
-    var lab =
-        TestLab.create(
-            Launcher.script(), TestLab.Plan.of(1, 1).withContainers().withSwarm(patient));
+    var plan = TestLab.Plan.of(1, 1).withContainers().withSwarm(patient);
+    // The stories' images and volumes add up, and an import must leave 512 MiB free.
+    var lab = TestLab.create(Launcher.script(), plan, "8G");
     ContainerLabStory.lab = lab;
     ContainerLabStory.manager = new Cli("unix://" + lab.node("m1").socket());
     namespaces = ContainerLabStory.namespacesOf("m1");

@@ -114,7 +114,7 @@ abstract class OverlayStory extends ContainerLabStory {
         SOON,
         () -> assertThat(awaitAnswers()).doesNotContainAnyElementsOf(old));
     var drained = namespacesOf("w1");
-    assertThat(drained).exists();
+    assertThat(drained).as("w1 has a replica:%n%s", skein("service ps --no-trunc web")).exists();
     manager.ok(words("node update --availability drain w1"));
     Await.until("w1 has no namespace", SOON, () -> assertThat(drained).doesNotExist());
     awaitAnswers();

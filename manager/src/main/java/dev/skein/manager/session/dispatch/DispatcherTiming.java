@@ -15,10 +15,12 @@ import java.util.List;
 /// - An orderly close means that the daemon is being replaced. Its tasks run on, and it gets longer
 ///   to return. A daemon that has announced its restart gets the cluster's restart timeout, unless
 ///   its host falls silent for this long.
-/// - A new leader has heard from no node. It counts from its takeover and adds time per node,
-///   because a thousand handshakes take seconds. While sessions still open, it calls no node down:
-///   the silent ones may be waiting for their turn. That time is per node too, so a small cluster
-///   hardly waits.
+/// - A new leader has heard from no node. If its predecessor hangs or has lost its power, no
+///   connection breaks: agents give it up at their first heartbeat after three silent periods,
+///   which may be a fourth period later. They get a fifth period to connect, and more time per
+///   node, because a thousand handshakes take seconds. While sessions still open, the leader calls
+///   no node down: the silent ones may be waiting for their turn. That time is per node too, so a
+///   small cluster hardly waits.
 /// - After a standstill, the managers have just started or had no quorum for long. The nodes'
 ///   daemons are probably starting too, or look for a leader only now and then. They get longer:
 ///   moving a late node's tasks is worse than detecting a dead node late.
@@ -48,6 +50,7 @@ public record DispatcherTiming(
 
   private static final int BROKEN_PERIODS = 2;
   private static final int CLOSED_PERIODS = 5;
+  private static final int TAKEOVER_PERIODS = Defaults.HEARTBEATS_MISSED + 2;
   private static final int STANDSTILL_PERIODS = 15;
   private static final Duration TAKEOVER_PER_NODE = Duration.ofMillis(5);
   private static final Duration LULL_MAX = Duration.ofSeconds(10);
@@ -61,7 +64,7 @@ public record DispatcherTiming(
         period.multipliedBy(BROKEN_PERIODS),
         period.multipliedBy(CLOSED_PERIODS),
         period,
-        period.multipliedBy(Defaults.HEARTBEATS_MISSED).plus(handshakes),
+        period.multipliedBy(TAKEOVER_PERIODS).plus(handshakes),
         period.multipliedBy(STANDSTILL_PERIODS).plus(handshakes),
         period.dividedBy(2),
         Collections.min(List.of(handshakes.multipliedBy(2), LULL_MAX)),

@@ -258,10 +258,21 @@ final class DispatcherCoreTest {
     world.pass(PERIOD);
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_UNKNOWN);
     var back = world.open("n1");
-    world.pass(PERIOD.multipliedBy(3), back);
+    world.pass(PERIOD.multipliedBy(5), back);
 
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_READY);
     assertThat(world.stateOf("n2")).isEqualTo(NODE_STATE_DOWN);
+  }
+
+  @Test
+  void aNewLeaderWaitsForNodesWhoseFormerLeaderHangs() {
+    world.open("n1");
+    world.newLeader();
+
+    // An agent notices three silent periods at its fourth heartbeat, and must then connect.
+    world.pass(PERIOD.multipliedBy(5));
+
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_UNKNOWN);
   }
 
   @Test
@@ -345,7 +356,7 @@ final class DispatcherCoreTest {
     world.newLeader();
     world.open("n5");
     // Nobody else comes: all are judged in one moment.
-    world.pass(PERIOD.multipliedBy(5));
+    world.pass(PERIOD.multipliedBy(7));
 
     for (var i = 1; i < 60; i++) {
       assertThat(world.stateOf("n" + i)).as("n%d", i).isEqualTo(NODE_STATE_DOWN);

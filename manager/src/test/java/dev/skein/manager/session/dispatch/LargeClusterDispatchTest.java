@@ -115,7 +115,7 @@ final class LargeClusterDispatchTest {
   @Test
   void aSmallClusterJudgesAsSoonAsIfNobodyHadReturned() {
     takeOver(5);
-    world.pass(PERIOD.multipliedBy(2));
+    world.pass(PERIOD.multipliedBy(4));
     open("n1");
 
     world.pass(PERIOD.plusMillis(25));
@@ -131,7 +131,9 @@ final class LargeClusterDispatchTest {
     world.heartbeat(session);
 
     assertThat(world.sentTo(session).getLast().getHeartbeat().getSlackMillis()).isEqualTo(500);
-    assertThat(TIMING.silent().plus(TIMING.slack())).isLessThan(TIMING.takeover());
+    // An agent looks at its leader's silence once in a period.
+    var givenUp = TIMING.silent().plus(TIMING.slack()).plus(PERIOD);
+    assertThat(givenUp.plus(PERIOD)).isLessThan(TIMING.takeover());
   }
 
   @Test

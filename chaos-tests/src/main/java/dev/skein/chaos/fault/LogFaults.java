@@ -3,6 +3,7 @@ package dev.skein.chaos.fault;
 import dev.skein.chaos.lab.LabDisk;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.model.AtomicFile;
+import dev.skein.model.DurableFile;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -33,7 +34,7 @@ final class LogFaults {
       if [ "$started" = 0 ] || grep -qsF -e "$data" "/proc/$(cut -d ' ' -f 1 "$process")/cmdline"; then
         rm -f "$kept" "$path"
       else
-        mv "$kept" "$(cat "$path")" && rm -f "$path" && "$@"
+        mv "$kept" "$(cat "$path")" && sync -f "$(cat "$path")" && rm -f "$path" && "$@"
       fi
       """;
 
@@ -103,7 +104,8 @@ final class LogFaults {
     return () -> {
       if (!comesUp(target) && Files.exists(kept)) {
         target.lab().note(node.name() + " refused to start on a damaged " + file.getFileName());
-        Files.copy(kept, file, StandardCopyOption.REPLACE_EXISTING);
+        // The daemon takes the file to be durable, and a power cut may follow.
+        DurableFile.write(file, Files.readAllBytes(kept));
         node.start();
       }
       Files.deleteIfExists(kept);

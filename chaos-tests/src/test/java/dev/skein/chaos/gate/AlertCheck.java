@@ -132,7 +132,7 @@ final class AlertCheck implements AutoCloseable {
       return;
     }
     if (telling(expected).isEmpty()) {
-      matrix.told(row, "none: the node has mended itself");
+      matrix.told(row, "none: the node is a working member");
       return;
     }
     var first = telling(expected).getFirst();
@@ -150,9 +150,13 @@ final class AlertCheck implements AutoCloseable {
   }
 
   private boolean isBack(LabNode node) throws IOException {
-    return node.answers()
-        && Json.text(lab.object("/nodes/" + node), "ManagerStatus.Reachability")
-            .equals("reachable");
+    if (!node.answers()) {
+      return false;
+    }
+    var listed = lab.object("/nodes/" + node);
+    var leads = Json.text(listed, "ManagerStatus.Leader").equals("true");
+    return Json.text(listed, "ManagerStatus.Reachability").equals("reachable")
+        && !(leads && row.target() == Row.Target.LEADER);
   }
 
   /// Checks what must follow the fault's end, once the cluster has converged.

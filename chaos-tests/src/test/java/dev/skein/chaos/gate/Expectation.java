@@ -19,7 +19,8 @@ sealed interface Expectation {
   ///
   /// @param name of the problem's object
   /// @param alone whether all that follows from the fault must be in one message
-  /// @param unlessMended whether the node may instead mend the damage and come back by itself
+  /// @param unlessMended whether the node may instead mend the damage and come back by itself; a
+  ///   leader does that by becoming a follower that the others reach
   record Raises(List<ProblemType> types, String name, boolean alone, boolean unlessMended)
       implements Expectation {
 

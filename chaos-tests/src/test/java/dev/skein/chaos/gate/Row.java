@@ -212,7 +212,7 @@ public record Row(
               List.of(Map.of("ms", "100"), Map.of("ms", "500")),
               2,
               0,
-              SLOW_OR_LOST),
+              SLOW_OR_LOST.orMended()),
           row(
                   "a worker is far away",
                   "delay",

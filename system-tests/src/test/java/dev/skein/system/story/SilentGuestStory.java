@@ -178,8 +178,11 @@ abstract class SilentGuestStory extends ContainerLabStory {
     repair("old", "network create", "INTERFACE lan", "eth0 old-lan");
     repair("old", "service update --network-add", " lan", " old-lan --publish-rm 80");
 
+    Await.until(
+        "the new guest uses its address",
+        BOOT,
+        () -> assertThat(ps("old", "{{.GuestAddresses}} {{.Error}}")).isEqualTo("192.168.77.50"));
     awaitNoProblem("old");
-    assertThat(ps("old", "{{.GuestAddresses}} {{.Error}}")).isEqualTo("192.168.77.50");
     lab.outside().ip(List.of("address add 192.168.77.1/24 dev " + outsideLink()));
     try {
       var url = "http://192.168.77.50/boot-id";

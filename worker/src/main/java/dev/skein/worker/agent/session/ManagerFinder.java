@@ -11,8 +11,9 @@ import java.util.random.RandomGenerator;
 /// Chooses the next manager to try, and the pause before it. Uses no clock and does no I/O.
 ///
 /// After a lost session it tries the managers in quick succession, because a dead leader has a
-/// successor within a second; then the pauses grow. It follows a redirect to the leader at once.
-/// Not thread-safe.
+/// successor within a second; then the pauses between rounds grow. The tries of one round stay
+/// quick, or a dead manager would cost the time in which a new leader expects the node. It follows
+/// a redirect to the leader at once. Not thread-safe.
 public final class ManagerFinder {
 
   /// The most addresses kept.
@@ -27,8 +28,7 @@ public final class ManagerFinder {
   /// Doublings of the quick pause after a manager was busy, at least: to 0.8 s.
   private static final int BUSY_DOUBLINGS = 3;
 
-  /// The longest pause. Three of them are shorter than the time that the first leader after a long
-  /// outage gives a node.
+  /// The longest pause. It is shorter than the time that a new leader gives a node by default.
   static final Duration SLOWEST = Duration.ofSeconds(4);
 
   /// Redirects followed without a pause; two managers may disagree on the leader.
@@ -39,6 +39,8 @@ public final class ManagerFinder {
   private int position;
   private int failures;
   private int redirects;
+  // The managers that this round has tried in vain; 0 when the round is over.
+  private int tried;
   private boolean atOnce = true;
 
   public ManagerFinder(List<String> addresses, RandomGenerator random) {
@@ -77,6 +79,7 @@ public final class ManagerFinder {
   public void accepted() {
     failures = 0;
     redirects = 0;
+    tried = 0;
     atOnce = true;
   }
 
@@ -91,6 +94,7 @@ public final class ManagerFinder {
       index = 0;
     }
     position = index;
+    tried = 0;
     if (++redirects > REDIRECTS_MAX) {
       redirects = 0;
       failures++;
@@ -101,13 +105,18 @@ public final class ManagerFinder {
 
   /// The tried manager refused or lost the session.
   public void failed() {
-    failures++;
     position = (position + 1) % addresses.size();
+    tried = (tried + 1) % addresses.size();
+    // After the quick tries, the pause doubles once in a round.
+    if (failures < QUICK_TRIES || tried == 0) {
+      failures++;
+    }
   }
 
   /// The tried manager is too busy for another session.
   public void busy() {
     failures = Math.max(failures + 1, QUICK_TRIES + BUSY_DOUBLINGS);
+    tried = 0;
     atOnce = false;
   }
 
@@ -122,7 +131,8 @@ public final class ManagerFinder {
     }
     // The first tries are quick; then the pauses double up to the slowest.
     var quick = Collections.max(List.of(QUICK, slack.dividedBy(2)));
-    var half = new Backoff(quick, SLOWEST).delay(failures - QUICK_TRIES).toNanos() / 2;
+    var doublings = tried > 0 ? 0 : failures - QUICK_TRIES;
+    var half = new Backoff(quick, SLOWEST).delay(doublings).toNanos() / 2;
     return Duration.ofNanos(half + random.nextLong(half + 1));
   }
 }

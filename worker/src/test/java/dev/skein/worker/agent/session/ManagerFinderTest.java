@@ -42,12 +42,47 @@ final class ManagerFinderTest {
     }
     assertThat(quick).isGreaterThan(Duration.ofMillis(700));
 
-    for (var i = 0; i < 100; i++) {
+    for (var i = 0; i < 99; i++) {
       finder.failed();
       assertThat(finder.pause(Duration.ZERO)).isLessThanOrEqualTo(ManagerFinder.SLOWEST);
     }
     assertThat(finder.pause(Duration.ZERO))
         .isGreaterThanOrEqualTo(ManagerFinder.SLOWEST.dividedBy(2));
+  }
+
+  private void failRounds(int rounds) {
+    for (var i = 0; i < rounds * finder.addresses().size(); i++) {
+      finder.failed();
+      finder.pause(Duration.ZERO);
+    }
+  }
+
+  @Test
+  void afterASlowElectionADeadManagerDoesNotDelayTheTryOfTheNext() {
+    failRounds(10);
+
+    for (var i = 0; i < 2; i++) {
+      finder.failed();
+      assertThat(finder.pause(Duration.ZERO)).isLessThanOrEqualTo(ManagerFinder.QUICK);
+    }
+
+    finder.failed();
+    assertThat(finder.pause(Duration.ZERO)).isGreaterThan(Duration.ofSeconds(1));
+  }
+
+  @Test
+  void aNewLeaderThatAnswersTooLateIsSoonTriedAgainButNotWithoutEnd() {
+    failRounds(10);
+
+    for (var i = 0; i < ManagerFinder.REDIRECTS_MAX; i++) {
+      finder.redirected("c");
+      assertThat(finder.pause(Duration.ZERO)).isZero();
+      finder.failed();
+      assertThat(finder.pause(Duration.ZERO)).isLessThanOrEqualTo(ManagerFinder.QUICK);
+    }
+
+    finder.redirected("c");
+    assertThat(finder.pause(Duration.ZERO)).isGreaterThan(Duration.ofSeconds(1));
   }
 
   @Test

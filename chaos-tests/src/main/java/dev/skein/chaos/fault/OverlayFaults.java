@@ -4,10 +4,8 @@ import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.cli.client.ProbeNetwork;
-import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
-import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -71,9 +69,8 @@ final class OverlayFaults {
     }
     this.target = target;
     trial = new ProbeNetwork("chaos-overlay-%08x".formatted(target.random().nextInt()));
-    try (var client = target.node().client(ChaosCluster.ANSWER_SECONDS)) {
-      directory = Underlay.NODES.resolve(Json.text(client.object("/info"), "Swarm.NodeID"));
-    }
+    var node = target.node();
+    directory = node.namespaces().orElseThrow(() -> new NoTargetException(node + " has no swarm"));
     bridges = new Namespace(directory.resolve("switch"));
     before = namespaces(directory);
     allBefore = countAll();
@@ -138,8 +135,9 @@ final class OverlayFaults {
 
   private int countAll() throws IOException {
     var count = 0;
-    for (var node : target.lab().list("/nodes")) {
-      count += namespaces(Underlay.NODES.resolve(Json.text(node, "ID"))).size();
+    for (var node : target.lab().nodes()) {
+      var own = node.namespaces();
+      count += own.isEmpty() ? 0 : namespaces(own.get()).size();
     }
     return count;
   }

@@ -8,7 +8,9 @@ import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.host.process.IoRunnable;
+import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.swarm.TaskLeftovers;
+import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
@@ -172,6 +174,16 @@ public final class LabNode implements FaultableHost {
   /// Whether all threads of the daemon have stopped. A system call under way delays that.
   public boolean isHeld() throws IOException {
     return everyThread("stat", stat -> stat.startsWith("T", stat.lastIndexOf(')') + 2));
+  }
+
+  /// The directory of the node's network namespaces; empty outside a swarm. It has the name of the
+  /// daemon's id, which may be older than the node's.
+  public Optional<Path> namespaces() throws IOException {
+    var files = new DaemonFiles(data());
+    var record = files.readRecord();
+    return record.isEmpty()
+        ? Optional.empty()
+        : Optional.of(Underlay.NODES.resolve(files.daemonId(record.get())));
   }
 
   /// Whether the node has its own network and disk.

@@ -7,9 +7,9 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.format.Json;
-import dev.skein.overlay.wiring.Underlay;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeAll;
@@ -62,7 +62,7 @@ abstract class ContainerLabStory {
     return manager.ok(words(line, values));
   }
 
-  static Path namespacesOf(String node) {
-    return Underlay.NODES.resolve(skein("node inspect --format {{.ID}} ?", node));
+  static Path namespacesOf(String node) throws IOException {
+    return lab.node(node).namespaces().orElseThrow();
   }
 }

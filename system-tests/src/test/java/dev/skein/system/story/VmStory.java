@@ -135,7 +135,7 @@ abstract class VmStory extends ContainerLabStory {
     return found;
   }
 
-  private static Namespace networkOfPeer() {
+  private static Namespace networkOfPeer() throws IOException {
     return new Namespace(namespacesOf("m1").resolve(ps("peer", "{{.ID}}") + ".net"));
   }
 

@@ -80,7 +80,10 @@ final class CommitInvariants {
     if (TaskStates.wantsToRun(task)
         && task.getDesiredState() == TaskState.TASK_STATE_RUNNING
         && (before == null || before.getDesiredState() != TaskState.TASK_STATE_RUNNING)) {
-      startsOnlyWhenItsPredecessorsStopped(task, state);
+      // A task that is taken back when its node returns has run all the time.
+      if (before == null || !TaskStates.isRunning(before)) {
+        startsOnlyWhenItsPredecessorsStopped(task, state);
+      }
       startsOnlyAfterItsDelay(before, task);
     }
     var hasNewNode = before != null && !before.getNodeId().equals(task.getNodeId());

@@ -34,7 +34,7 @@ final class LogFaults {
       if [ "$started" = 0 ] || grep -qsF -e "$data" "/proc/$(cut -d ' ' -f 1 "$process")/cmdline"; then
         rm -f "$kept" "$path"
       else
-        mv "$kept" "$(cat "$path")" && sync -f "$(cat "$path")" && rm -f "$path" && "$@"
+        mv "$kept" "$(cat "$path")" && sync "$(cat "$path")" && rm -f "$path" && "$@"
       fi
       """;
 

@@ -4,6 +4,7 @@ import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.fault.FaultRequirement;
 import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.dev.ProcessServiceSpec;
@@ -35,6 +36,9 @@ final class ProxyFaults {
   private static final int LOOPS_PER_PROCESSOR = 25;
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final Duration LOOK_AGAIN = Duration.ofMillis(100);
+
+  /// A daemon forgets a series of failures when a proxy has served for 60 of its ticks.
+  private static final Duration STEADY = Duration.ofSeconds(65);
 
   private ProxyFaults() {}
 
@@ -92,11 +96,12 @@ final class ProxyFaults {
   }
 
   private static Injection killEach(FaultTarget site) {
+    var node = (LabNode) site.member();
     var killer =
         new FutureTask<Void>(
             () -> {
               while (!Thread.currentThread().isInterrupted()) {
-                kill((LabNode) site.member());
+                kill(node);
                 LockSupport.parkNanos(LOOK_AGAIN.toNanos());
               }
               return null;
@@ -106,6 +111,23 @@ final class ProxyFaults {
       if (!killer.cancel(true)) {
         throw new BrokenRow("the proxies were not killed: " + killer.exceptionNow());
       }
+      try {
+        awaitSteadyProxy(site.cluster(), node);
+      } catch (IOException e) {
+        throw new BrokenRow(String.valueOf(e.getMessage()));
+      }
     };
+  }
+
+  /// Until then, the daemon would count the next row's kill as part of this series, and pause.
+  private static void awaitSteadyProxy(ChaosCluster cluster, LabNode node) throws IOException {
+    cluster.await(FrontDoor.answersAt(node), SOON);
+    var serving = node.proxyProcesses();
+    var since = System.nanoTime();
+    cluster.await(
+        "the proxy %s serves for %d s".formatted(serving, STEADY.toSeconds()),
+        SOON,
+        () ->
+            System.nanoTime() - since > STEADY.toNanos() && serving.equals(node.proxyProcesses()));
   }
 }

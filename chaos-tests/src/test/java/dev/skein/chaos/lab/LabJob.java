@@ -7,6 +7,7 @@ import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobStatus;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -26,7 +27,12 @@ public record LabJob(Lab lab, String id) {
 
   /// Forbids or allows the renaming of a node's volumes. A job that has switched keeps trying.
   public static void pinVolumes(LabNode node, boolean pinned) throws IOException {
-    Programs.output("chattr", pinned ? "+i" : "-i", node.data().resolve("volumes").toString());
+    var volumes = node.data().resolve("volumes");
+    if (pinned) {
+      // A node's first job creates this directory, and would fail there before it has switched.
+      Files.createDirectories(volumes.resolve(".staging"));
+    }
+    Programs.output("chattr", pinned ? "+i" : "-i", volumes.toString());
   }
 
   /// Where a target collects the volumes.

@@ -216,7 +216,9 @@ record DatabaseReplica(TestLab lab, String name) {
           set -e
           cd "$0"
           sqlite3 lite.db 'select id from written'
-          rm db/pg_wal db/postmaster.pid
+          rm db/pg_wal
+          # A move stops the database before its last round, and then there is no such file.
+          rm -f db/postmaster.pid
           mv wal db/pg_wal
           chown -R nobody .
           echo 'select id from written' | setpriv --reuid nobody "$1" --single -F -D db postgres

@@ -54,7 +54,7 @@ final class Gate {
   private static final Duration DEADMAN = Duration.ofMinutes(5);
 
   /// A worker that is cut off keeps its tasks until it hears otherwise, while they also run
-  /// elsewhere.
+  /// elsewhere. If a fault lasts until its problem arrives, the time counts from the fault's end.
   private static final Duration OVERLAP_MAX = Duration.ofSeconds(30);
 
   /// Maximum time without an acknowledged change while there is a quorum.
@@ -269,7 +269,8 @@ final class Gate {
       alerts.prepare(targets.getFirst());
     }
     workload.takeLongestGap();
-    monitor.allowOverlaps(StandbyRows.includes(row));
+    var awaitsProblem = step.checked() && row.expects() instanceof Expectation.Raises;
+    monitor.allowOverlaps(awaitsProblem || StandbyRows.includes(row));
     var began = System.nanoTime();
     var injections = new ArrayList<Injection>();
     // The probe remembers too few calls for a long hold and the time after it.
@@ -296,6 +297,7 @@ final class Gate {
       matrix.skip(row, e.why());
       return;
     } finally {
+      monitor.allowOverlaps(StandbyRows.includes(row));
       endAll(row, injections);
     }
     var ended = System.nanoTime();
@@ -344,6 +346,10 @@ final class Gate {
                 workload.acknowledged(),
                 requests.lost().size(),
                 requests.calls()));
+    // The final verdict does not say after which fault it became violated.
+    if (monitor.verdicts().getFirst() instanceof Verdict.Violated slots) {
+      lab.note("   %d slots have had two tasks so far".formatted(slots.count()));
+    }
     alerts.awaitRecovery(targets.getFirst());
   }
 

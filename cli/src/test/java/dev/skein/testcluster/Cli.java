@@ -19,6 +19,9 @@ import java.util.function.Supplier;
 /// The `skein` program, run in this process against one daemon.
 public final class Cli {
 
+  /// A home directory that not even root can create, so that a client leaves no files.
+  public static final String NO_HOME = "/proc/nonexistent";
+
   /// Time limit, after which an attached command is interrupted as by `^C`.
   private static final Duration PATIENCE = Duration.ofMinutes(3);
 
@@ -36,7 +39,7 @@ public final class Cli {
 
   /// @param host as for `--host`
   public Cli(String host) {
-    this(host, "/nonexistent");
+    this(host, NO_HOME);
   }
 
   /// @param home the user's home directory

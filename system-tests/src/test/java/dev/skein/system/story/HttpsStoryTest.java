@@ -205,7 +205,7 @@ final class HttpsStoryTest {
     skein("user create eve --role viewer");
     var token = skein("token create eve");
     var variables = Map.of("SKEIN_TOKEN", token);
-    var eve = new Cli("", "/nonexistent", variables);
+    var eve = new Cli("", Cli.NO_HOME, variables);
     Await.soon(
         "it goes on to a manager", () -> assertThat(eve.ok("service", "ls")).contains("shop"));
     assertThat(eve.fails("service", "rm", "shop")).contains("permission denied");
@@ -229,7 +229,7 @@ final class HttpsStoryTest {
           () ->
               assertThat(curl(node, API_HOST, "--cacert", issuer, "-H", bearer, routed).out())
                   .contains("eve"));
-      var behindRoute = new Cli("tcp://" + node.address() + ":" + HTTPS, "/nonexistent", variables);
+      var behindRoute = new Cli("tcp://" + node.address() + ":" + HTTPS, Cli.NO_HOME, variables);
       assertThat(behindRoute.ok("service", "ls")).contains("shop");
     }
 

@@ -10,6 +10,7 @@ import dev.skein.cli.command.cluster.ProductionOffers;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
 import dev.skein.testing.ReleaseOnly;
 import java.io.ByteArrayOutputStream;
@@ -51,7 +52,7 @@ abstract class OffersStory {
   private static String withoutTerminal(String host) {
     var output = new ByteArrayOutputStream();
     var out = new PrintStream(output, true, UTF_8);
-    var environment = Map.of("SKEIN_HOST", host, "HOME", "/nonexistent");
+    var environment = Map.of("SKEIN_HOST", host, "HOME", Cli.NO_HOME);
     ProductionOffers.offer(CommandContext.real(out, out, environment, Interrupts.NONE, false));
     return output.toString(UTF_8);
   }

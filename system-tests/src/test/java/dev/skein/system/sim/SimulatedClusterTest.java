@@ -40,11 +40,15 @@ class SimulatedClusterTest {
   /// The seeds at which the search for a rare bug begins. An outdated entry only costs time.
   private static final Map<Mutation, Integer> LIKELY_SEEDS =
       Map.of(
-          Mutation.A_ROLLBACK_REPLACES_WHAT_STILL_RUNS, 45,
+          Mutation.A_REPLACEMENT_DOES_NOT_WAIT_FOR_ITS_PREDECESSOR, 16,
+          Mutation.AN_UPDATE_REPLACES_ALL_AT_ONCE, 6,
+          Mutation.A_ROLLBACK_REPLACES_WHAT_STILL_RUNS, 7,
           Mutation.AN_UPDATE_KNOWS_NO_BUDGET, 6,
           Mutation.A_DRAIN_KNOWS_NO_BUDGET, 12,
+          Mutation.AN_UPDATE_DOES_NOT_HOLD_AFTER_ITS_CANARIES, 6,
           Mutation.A_RUN_BEGINS_THOUGH_THE_LAST_ONE_GOES_ON, 9,
-          Mutation.A_MOVE_THAT_FAILS_IS_NEVER_GIVEN_UP, 11);
+          Mutation.A_MOVED_TASK_IS_STOPPED_BEFORE_ITS_SUCCESSOR_RUNS, 15,
+          Mutation.A_MOVE_THAT_FAILS_IS_NEVER_GIVEN_UP, 18);
 
   private static final List<String> MIGRATION_CASES =
       List.of(

@@ -65,6 +65,8 @@ abstract class ScaleStory {
       for (var i = 0; i < 12; i++) {
         var client = new Socket(m1.address(), WEB);
         clients.add(client);
+        // A reset ends the connection at once. After a plain close it counts until it is answered.
+        client.setSoLinger(true, 0);
         client
             .getOutputStream()
             .write(

@@ -11,6 +11,7 @@ import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.Restarting;
@@ -118,7 +119,7 @@ class AnnouncedRestartTest {
 
   @Test
   void withOlderManagersOnlyTheLeaderRemembersTheTime() {
-    found(FeatureLevels.PROGRAM - 1);
+    found(Feature.FEATURE_MACHINES_VALUE);
     world.open("n1", AgentHello.newBuilder().setAddr("10.0.0.1").setRestarting(true));
     world.pass(ofSeconds(60));
 
